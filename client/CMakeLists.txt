@@ -30,10 +30,19 @@ kvd_folder(lib/bulk DEPS kvd_client_headers kvd_client_lib_connection kvd_proto_
 # Locks, elections, barriers and queues.
 kvd_folder(lib/recipes DEPS kvd_client_headers kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
 
+# Tuple keys.
+kvd_folder(lib/tuple DEPS kvd_client_headers PRIVATE_DEPS kvd_proto_foundation_encoding absl::strings)
+
+# The Collection class: JSON records and their indexes.
+kvd_folder(lib/collection DEPS kvd_client_lib_tuple kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
+
+# The Mirror class.
+kvd_folder(lib/mirror DEPS kvd_client_headers PRIVATE_DEPS kvd_client_lib_connection kvd_proto_types)
+
 # The client library for programs of this tree. package/ builds the installed one.
 add_library(kvd_client INTERFACE)
 target_link_libraries(kvd_client INTERFACE kvd_client_lib_bulk kvd_client_lib_recipes kvd_client_lib_sql kvd_client_lib_jobs
-  kvd_client_lib_kv)
+  kvd_client_lib_collection kvd_client_lib_mirror kvd_client_lib_tuple kvd_client_lib_kv)
 add_subdirectory(package)
 
 find_library(KVD_EDIT edit REQUIRED)
@@ -126,7 +135,7 @@ kvd_folder(kvctl/restore
 # Commands for a standby cluster.
 kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)
 
-# Commands for keys, their history, transactions, watches, leases and locks.
+# Commands for keys, their history, transactions, watches, leases, locks and collections.
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
   PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup

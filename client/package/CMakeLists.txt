@@ -30,12 +30,14 @@ set(SRCS foundation/base/check.cc foundation/encoding/bytes.cc foundation/encodi
   foundation/names/host_port.cc foundation/runtime/grpc/channel.cc foundation/runtime/grpc/cq_loop.cc
   foundation/runtime/grpc/cq_loop_helping.cc
   foundation/runtime/running_loop.cc foundation/tls/pem.cc foundation/tls/tls_files.cc
-  items/items.cc network/grpc/grpc_network.cc types/error.cc types/history_error.cc types/row_block.cc)
+  items/items.cc network/grpc/grpc_network.cc types/error.cc types/history_error.cc types/page_token.cc
+  types/row_block.cc)
 list(TRANSFORM SRCS PREPEND ${PROTO}/)
 file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)
 add_library(kvd_client_objects OBJECT ${SRCS} ${LIBRARY} ${GENERATED})
 target_include_directories(kvd_client_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/include)
-target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN})
+find_path(KVD_NLOHMANN_JSON nlohmann/json.hpp REQUIRED)
+target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN} ${KVD_NLOHMANN_JSON})
 set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings absl::time)
 target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
 target_compile_options(kvd_client_objects PRIVATE ${KVD_BUILD_WELL})
@@ -78,12 +80,7 @@ add_library(kvd::proto_files ALIAS kvd_proto_files)
 set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/kvd)
 install(TARGETS kvd_client_shared kvd_proto_files EXPORT kvdTargets)
 install(TARGETS kvd_client_static EXPORT kvdStaticTargets)
-install(FILES ${PROJECT_SOURCE_DIR}/client/include/kvd/client.h ${PROJECT_SOURCE_DIR}/client/include/kvd/jobs.h
-  ${PROJECT_SOURCE_DIR}/client/include/kvd/lease.h ${PROJECT_SOURCE_DIR}/client/include/kvd/recipes.h
-  ${PROJECT_SOURCE_DIR}/client/include/kvd/transaction.h ${PROJECT_SOURCE_DIR}/client/include/kvd/watch.h
-  ${PROJECT_SOURCE_DIR}/client/include/kvd/bulk.h ${PROJECT_SOURCE_DIR}/client/include/kvd/queue.h
-  ${PROJECT_SOURCE_DIR}/client/include/kvd/sql.h
-  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/kvd)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/client/include/kvd DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT kvdTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 install(EXPORT kvdStaticTargets NAMESPACE kvd:: DESTINATION ${PACKAGE})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/kvdConfigVersion.cmake

@@ -24,6 +24,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -96,7 +97,8 @@ struct Condition {
 
 struct WriteOptions {
   std::vector<Condition> conditions;
-  std::chrono::milliseconds ttl{0};  // Put only, at most 10 years; 0 or max(): for ever
+  // For Put, PutOrdered, and an Increment that creates its key. At most 10 years; 0 or max(): none.
+  std::chrono::milliseconds ttl{0};
   // Batch only. False: each group applies its part by itself, in no order, which is faster if there
   // are several; after an error some parts may be applied. Without conditions.
   bool atomic = true;
@@ -106,7 +108,7 @@ struct WriteOptions {
 struct WriteResult {
   bool applied = true;            // false: a condition did not hold
   uint64_t version = 0;           // of what was written; 0 if nothing was
-  bool existed = false;           // Delete: there was something to delete
+  bool existed = false;           // Delete and changes of a TTL: the key existed
   int64_t counter = 0;            // Increment: the new value
   uint64_t length = 0;            // Append: the new length in bytes
   uint32_t failed_condition = 0;  // position of the condition that did not hold
@@ -118,18 +120,45 @@ struct Operation {
   static Operation Append(std::string key, std::string suffix);
   static Operation Delete(std::string key);
   static Operation Increment(std::string key, int64_t delta);
+  // The TTL applies only if the increment creates the key.
+  static Operation IncrementWithTtl(std::string key, int64_t delta, std::chrono::milliseconds ttl);
+  // See the methods of Client with the same names.
+  static Operation SetTtl(std::string key, std::chrono::milliseconds ttl);
+  static Operation ExtendTtl(std::string key, std::chrono::milliseconds extension);
+  static Operation RemoveTtl(std::string key);
+  static Operation PutOrdered(std::string prefix, std::string value,
+                              std::chrono::milliseconds ttl = {});
 
-  enum class Type { kPut, kAppend, kDelete, kIncrement };
+  enum class Type {
+    kPut,
+    kAppend,
+    kDelete,
+    kIncrement,
+    kIncrementWithTtl,
+    kSetTtl,
+    kExtendTtl,
+    kRemoveTtl,
+    kPutOrdered,
+  };
   Type type = Type::kPut;
   std::string key;
-  std::string value;
-  int64_t delta = 0;
+  std::string value;  // kIncrementWithTtl: the TTL in milliseconds, in decimal
+  int64_t delta = 0;  // kSetTtl, kExtendTtl, kPutOrdered: milliseconds
 };
 
 struct BatchResult {
   bool conditions_held = true;  // which branch ran
   uint64_t version = 0;
   std::vector<WriteResult> items;
+};
+
+struct OrderedPutResult : WriteResult {
+  std::string key;  // empty if a condition did not hold
+};
+
+struct OrderedBatchResult : BatchResult {
+  // The keys that the ordered puts have created, in the order of these operations.
+  std::vector<std::string> keys;
 };
 
 struct DeleteRangeResult {
@@ -141,7 +170,11 @@ struct TransactOptions {
   std::optional<std::chrono::milliseconds> deadline;
 };
 
+// A range whose non-empty end equals its start has no rows. An end below the start is an error.
 struct ScanOptions {
+  // A copy whose range has only those of its keys that start with `prefix`.
+  [[nodiscard]] ScanOptions WithPrefix(std::string_view prefix) const;
+
   std::string start;   // inclusive; empty: from the first key
   std::string end;     // exclusive; empty: to the last key
   uint64_t limit = 0;  // rows; 0: all
@@ -149,6 +182,12 @@ struct ScanOptions {
   bool keys_only = false;
   bool count_only = false;  // see Scanner::count
   ReadOptions read;
+};
+
+struct RowPage {
+  std::vector<std::pair<std::string, Value>> rows;
+  std::string next_page_token;  // URL-safe; empty unless the page is full
+  uint64_t timestamp = 0;       // of the read
 };
 
 // An open scan: for (...; scanner->Next();) use key() and value(). One thread at a time.
@@ -289,6 +328,49 @@ class Client {
   virtual absl::Status Revoke(uint64_t /*lease*/) {
     return absl::UnimplementedError("this client has no leases");
   }
+
+  // The key's remaining TTL, read without its value: nothing if the key is missing, and
+  // milliseconds::max() if it has no TTL. A derived class need not have this method or the
+  // following virtual ones: then they are UNIMPLEMENTED.
+  virtual absl::StatusOr<std::optional<std::chrono::milliseconds>> Ttl(
+      std::string_view /*key*/, const ReadOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this client has no TTL operations");
+  }
+  // These three give an existing key a new version with the same value and lease, and do nothing to
+  // a missing key: see WriteResult::existed. A TTL is 1 ms to 10 years.
+  virtual absl::StatusOr<WriteResult> SetTtl(std::string_view /*key*/,
+                                             std::chrono::milliseconds /*ttl*/,
+                                             const WriteOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this client has no TTL operations");
+  }
+  // Adds to the remaining TTL. A key without a TTL stays without one.
+  virtual absl::StatusOr<WriteResult> ExtendTtl(std::string_view /*key*/,
+                                                std::chrono::milliseconds /*extension*/,
+                                                const WriteOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this client has no TTL operations");
+  }
+  virtual absl::StatusOr<WriteResult> RemoveTtl(std::string_view /*key*/,
+                                                const WriteOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this client has no TTL operations");
+  }
+
+  // Creates a unique key: the prefix, of 1 to 4,064 B, and 32 hexadecimal digits. The keys of a
+  // prefix sort in commit order.
+  virtual absl::StatusOr<OrderedPutResult> PutOrdered(std::string_view /*prefix*/,
+                                                      std::string_view /*value*/,
+                                                      const WriteOptions& /*options*/ = {}) {
+    return absl::UnimplementedError("this client has no ordered keys");
+  }
+  // As Batch, and also returns the keys of Operation::PutOrdered.
+  virtual absl::StatusOr<OrderedBatchResult> BatchOrdered(
+      const std::vector<Operation>& /*operations*/, const WriteOptions& /*options*/ = {},
+      const std::vector<Operation>& /*otherwise*/ = {}) {
+    return absl::UnimplementedError("this client has no ordered keys");
+  }
+
+  // Reads at most `options.limit` rows, which must be at least 1. `page_token` is empty, or comes
+  // from the previous page of the same range and direction. Each page is a read of its own.
+  absl::StatusOr<RowPage> ScanPage(const ScanOptions& options, std::string_view page_token = {});
 };
 
 // Whether a failed write may have been applied all the same (or may be yet).

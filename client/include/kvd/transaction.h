@@ -70,6 +70,39 @@ class Transaction {
   virtual absl::Status OnCommit(const std::function<void(uint64_t)>& /*committed*/) {
     return absl::UnimplementedError("this transaction has no commit timestamp");
   }
+
+  // As Scan, in descending order: the limit selects the last keys of the range.
+  virtual absl::StatusOr<Rows> ScanReverse(std::string_view /*start*/, std::string_view /*end*/,
+                                           uint64_t /*limit*/ = 0) {
+    return absl::UnimplementedError("this transaction has no reverse scans");
+  }
+
+  // As Increment. If that creates the key, the key expires `ttl` after the commit.
+  virtual absl::Status IncrementWithTtl(std::string_view /*key*/, int64_t /*delta*/,
+                                        std::chrono::milliseconds /*ttl*/) {
+    return absl::UnimplementedError("this transaction has no TTL operations");
+  }
+  // As in Client. These three do not read the key, unless the transaction also appends or adds to
+  // it. That combination is INVALID_ARGUMENT if the stored key has a lease.
+  virtual absl::Status SetTtl(std::string_view /*key*/, std::chrono::milliseconds /*ttl*/) {
+    return absl::UnimplementedError("this transaction has no TTL operations");
+  }
+  virtual absl::Status ExtendTtl(std::string_view /*key*/,
+                                 std::chrono::milliseconds /*extension*/) {
+    return absl::UnimplementedError("this transaction has no TTL operations");
+  }
+  virtual absl::Status RemoveTtl(std::string_view /*key*/) {
+    return absl::UnimplementedError("this transaction has no TTL operations");
+  }
+
+  // As in Client. If this attempt commits, Transact calls `created` with the key before it returns.
+  // The key is unknown until then, so a later scan that could contain it is FAILED_PRECONDITION.
+  using KeyCallback = std::function<void(const std::string&)>;
+  virtual absl::Status PutOrdered(std::string_view /*prefix*/, std::string_view /*value*/,
+                                  const KeyCallback& /*created*/ = nullptr,
+                                  std::chrono::milliseconds /*ttl*/ = {}) {
+    return absl::UnimplementedError("this transaction has no ordered keys");
+  }
 };
 
 }  // namespace kvd

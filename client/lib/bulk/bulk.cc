@@ -31,6 +31,7 @@ class BulkImpl : public Bulk {
 
   absl::StatusOr<BulkResult> DeleteRange(std::string_view start, std::string_view end,
                                          BulkOptions options) override {
+    if (!end.empty() && start == end) return BulkResult();
     options.ranges = {{std::string(start), std::string(end), /*replace=*/true}};
     if (options.kind.empty()) options.kind = "delete";
     auto writer = NewWriter(std::move(options));

@@ -1,5 +1,7 @@
 #include "client/lib/kv/check_options.h"
 
+#include <cstdlib>
+
 #include "absl/strings/str_cat.h"
 #include "client/lib/connection/time_max.h"
 #include "proto/foundation/base/limits.h"
@@ -39,9 +41,29 @@ absl::Status CheckTtl(const WriteOptions& options) {
 
 absl::Status CheckNoTtl(const WriteOptions& options, std::string_view method) {
   if (options.ttl.count() == 0) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("ttl is ", options.ttl.count(), " ms, but ",
-                                                 ToAbsl(method),
-                                                 " does not set a TTL: only Put does"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("ttl is ", options.ttl.count(), " ms, but ", ToAbsl(method),
+                   " does not set a TTL from WriteOptions: only puts and Increment do"));
+}
+
+std::chrono::milliseconds OperationTtl(const Operation& operation) {
+  using Type = Operation::Type;
+  if (operation.type == Type::kIncrementWithTtl)
+    return std::chrono::milliseconds(std::strtoll(operation.value.c_str(), nullptr, 10));
+  bool has_ttl = operation.type == Type::kSetTtl || operation.type == Type::kExtendTtl ||
+                 operation.type == Type::kPutOrdered;
+  return std::chrono::milliseconds(has_ttl ? operation.delta : 0);
+}
+
+absl::Status CheckTtlOf(const Operation& operation) {
+  using Type = Operation::Type;
+  int64_t least = operation.type == Type::kSetTtl || operation.type == Type::kExtendTtl ? 1 : 0;
+  int64_t millis = OperationTtl(operation).count();
+  if (millis < least)
+    return absl::InvalidArgumentError(
+        absl::StrCat("ttl is ", millis, " ms, it must be at least ", least));
+  if (static_cast<uint64_t>(millis) <= kTtlMillisMax) return absl::OkStatus();
+  return LimitError("ttl", kTtlMillisMax, static_cast<uint64_t>(millis), "ms");
 }
 
 absl::StatusOr<std::chrono::milliseconds> TimeFor(std::optional<std::chrono::milliseconds> deadline,

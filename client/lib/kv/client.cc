@@ -39,6 +39,25 @@ Operation Operation::Delete(std::string key) { return {Type::kDelete, std::move(
 Operation Operation::Increment(std::string key, int64_t delta) {
   return {Type::kIncrement, std::move(key), "", delta};
 }
+Operation Operation::IncrementWithTtl(std::string key, int64_t delta,
+                                      std::chrono::milliseconds ttl) {
+  if (!client::IsFinite(ttl)) return Increment(std::move(key), delta);
+  return {Type::kIncrementWithTtl, std::move(key), std::to_string(ttl.count()), delta};
+}
+Operation Operation::SetTtl(std::string key, std::chrono::milliseconds ttl) {
+  return {Type::kSetTtl, std::move(key), "", ttl.count()};
+}
+Operation Operation::ExtendTtl(std::string key, std::chrono::milliseconds extension) {
+  return {Type::kExtendTtl, std::move(key), "", extension.count()};
+}
+Operation Operation::RemoveTtl(std::string key) {
+  return {Type::kRemoveTtl, std::move(key), "", 0};
+}
+Operation Operation::PutOrdered(std::string prefix, std::string value,
+                                std::chrono::milliseconds ttl) {
+  return {Type::kPutOrdered, std::move(prefix), std::move(value),
+          client::IsFinite(ttl) ? ttl.count() : 0};
+}
 
 bool IsOutcomeUnknown(const absl::Status& status) {
   return InfoOf(status).kind == ErrorKind::kOutcomeUnknown;
@@ -172,17 +191,35 @@ absl::StatusOr<WriteResult> ClientImpl::Delete(std::string_view key, const Write
 
 absl::StatusOr<WriteResult> ClientImpl::Increment(std::string_view key, int64_t delta,
                                                   const WriteOptions& options) {
-  return WriteAnswer(Call({"Increment", CheckNoTtl(options, "Increment"), options.deadline},
-                          IncrementItem(key, delta, options)));
+  return WriteAnswer(
+      Call({"Increment", CheckTtl(options), options.deadline}, IncrementItem(key, delta, options)));
 }
 
 absl::StatusOr<BatchResult> ClientImpl::Batch(const std::vector<Operation>& operations,
                                               const WriteOptions& options,
                                               const std::vector<Operation>& otherwise) {
+  return BatchOrdered(operations, options, otherwise);
+}
+
+absl::StatusOr<OrderedPutResult> ClientImpl::PutOrdered(std::string_view prefix,
+                                                        std::string_view value,
+                                                        const WriteOptions& options) {
+  Operation put = Operation::PutOrdered(std::string(prefix), std::string(value), options.ttl);
+  auto response = Call({"PutOrdered", CheckTtl(options), options.deadline},
+                       BatchItem({std::move(put)}, options, {}));
+  auto result = WriteAnswer(response);
+  if (!result.ok()) return result.status();
+  std::vector<std::string> keys = OrderedKeysOf(response->batch());
+  return OrderedPutResult{*result, keys.empty() ? "" : keys[0]};
+}
+
+absl::StatusOr<OrderedBatchResult> ClientImpl::BatchOrdered(
+    const std::vector<Operation>& operations, const WriteOptions& options,
+    const std::vector<Operation>& otherwise) {
   absl::Status may = thread_->CheckMayWait("Batch");
   if (!may.ok()) return may;
-  Waiter<absl::StatusOr<BatchResult>> waiter;
-  AsyncBatch(operations, options, otherwise, [&](auto result) { waiter.Set(std::move(result)); });
+  Waiter<absl::StatusOr<OrderedBatchResult>> waiter;
+  SubmitBatch(operations, options, otherwise, [&](auto result) { waiter.Set(std::move(result)); });
   return waiter.Wait();
 }
 
@@ -192,6 +229,7 @@ absl::StatusOr<DeleteRangeResult> ClientImpl::DeleteRange(std::string_view start
   if (!may.ok()) return may;
   auto time = TimeFor(std::nullopt, options_);
   if (!time.ok()) return time.status();
+  if (!end.empty() && start == end) return DeleteRangeResult();
   Waiter<absl::StatusOr<DeleteRangeResult>> waiter;
   thread_->Post([&] {
     std::make_shared<RangeDeletion>(thread_->loop(), thread_->session(), *time, std::string(start),
@@ -238,14 +276,23 @@ void ClientImpl::AsyncDelete(std::string_view key, const WriteOptions& options,
 
 void ClientImpl::AsyncIncrement(std::string_view key, int64_t delta, const WriteOptions& options,
                                 WriteCallback done) {
-  Submit({"AsyncIncrement", CheckNoTtl(options, "AsyncIncrement"), options.deadline},
+  Submit({"AsyncIncrement", CheckTtl(options), options.deadline},
          IncrementItem(key, delta, options),
          [done = std::move(done)](auto answer) { done(WriteAnswer(answer)); });
 }
 
 void ClientImpl::AsyncBatch(const std::vector<Operation>& operations, const WriteOptions& options,
                             const std::vector<Operation>& otherwise, BatchCallback done) {
+  SubmitBatch(operations, options, otherwise, std::move(done));
+}
+
+void ClientImpl::SubmitBatch(const std::vector<Operation>& operations, const WriteOptions& options,
+                             const std::vector<Operation>& otherwise,
+                             std::function<void(absl::StatusOr<OrderedBatchResult>)> done) {
   Method method{"Batch", CheckNoTtl(options, "Batch"), options.deadline};
+  for (const auto* branch : {&operations, &otherwise}) {
+    for (const Operation& operation : *branch) method.valid.Update(CheckTtlOf(operation));
+  }
   if (options.atomic) {
     Submit(method, BatchItem(operations, options, otherwise),
            [done = std::move(done)](auto answer) { done(BatchAnswer(answer)); });

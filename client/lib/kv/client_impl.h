@@ -13,6 +13,7 @@
 
 namespace kvd::client {
 
+struct KeyLifetime;
 class TransactionKeys;
 class WatchThread;
 
@@ -52,6 +53,21 @@ class ClientImpl : public Client {
   void AsyncBatch(const std::vector<Operation>& operations, const WriteOptions& options,
                   const std::vector<Operation>& otherwise, BatchCallback done) override;
 
+  absl::StatusOr<OrderedPutResult> PutOrdered(std::string_view prefix, std::string_view value,
+                                              const WriteOptions& options) override;
+  absl::StatusOr<OrderedBatchResult> BatchOrdered(const std::vector<Operation>& operations,
+                                                  const WriteOptions& options,
+                                                  const std::vector<Operation>& otherwise) override;
+
+  // ttl.cc
+  absl::StatusOr<std::optional<std::chrono::milliseconds>> Ttl(std::string_view key,
+                                                               const ReadOptions& options) override;
+  absl::StatusOr<WriteResult> SetTtl(std::string_view key, std::chrono::milliseconds ttl,
+                                     const WriteOptions& options) override;
+  absl::StatusOr<WriteResult> ExtendTtl(std::string_view key, std::chrono::milliseconds extension,
+                                        const WriteOptions& options) override;
+  absl::StatusOr<WriteResult> RemoveTtl(std::string_view key, const WriteOptions& options) override;
+
   // transact.cc
   absl::Status Transact(const std::function<absl::Status(Transaction&)>& body,
                         const TransactOptions& options) override;
@@ -89,6 +105,14 @@ class ClientImpl : public Client {
   void Submit(const Method& method, RequestItem item, Session::Callback done);
   // Submits and waits.
   absl::StatusOr<ResponseItem> Call(const Method& method, RequestItem item);
+  void SubmitBatch(const std::vector<Operation>& operations, const WriteOptions& options,
+                   const std::vector<Operation>& otherwise,
+                   std::function<void(absl::StatusOr<OrderedBatchResult>)> done);
+  absl::StatusOr<WriteResult> ChangeTtl(std::string_view method, const Operation& change,
+                                        const WriteOptions& options);
+  // Nothing if the key is missing.
+  absl::StatusOr<std::optional<KeyLifetime>> ReadLifetime(std::string_view key,
+                                                          const ReadOptions& options);
 
   // What one attempt tells the next one.
   struct Attempts {
@@ -100,7 +124,8 @@ class ClientImpl : public Client {
     bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
     uint64_t first_snapshot = 0;
     bool first_commit = true;
-    v1::Reservation reservation;  // set once the transaction starves
+    v1::Reservation reservation;            // set once the transaction starves
+    std::vector<std::string> ordered_keys;  // created by the commit
   };
   absl::Status TryToTransact(const std::function<absl::Status(Transaction&)>& body,
                              Attempts* attempts);

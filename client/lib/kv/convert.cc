@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/kv/check_options.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
@@ -30,6 +31,7 @@ void FillConditions(const WriteOptions& options, Request* request) {
 
 void FillOperation(const Operation& in, v1::BatchOperation* out) {
   out->set_key(in.key);
+  auto ttl_ms = static_cast<uint64_t>(OperationTtl(in).count());
   switch (in.type) {
     case Operation::Type::kPut:
       out->mutable_put()->set_value(in.value);
@@ -43,6 +45,19 @@ void FillOperation(const Operation& in, v1::BatchOperation* out) {
       break;
     case Operation::Type::kDelete: out->mutable_delete_(); break;
     case Operation::Type::kIncrement: out->mutable_increment()->set_delta(in.delta); break;
+    case Operation::Type::kIncrementWithTtl:
+      out->mutable_expiring_increment()->set_delta(in.delta);
+      out->mutable_expiring_increment()->set_ttl_ms(ttl_ms);
+      break;
+    case Operation::Type::kSetTtl: out->mutable_change_ttl()->set_set_ms(ttl_ms); break;
+    case Operation::Type::kExtendTtl: out->mutable_change_ttl()->set_extend_ms(ttl_ms); break;
+    case Operation::Type::kRemoveTtl: out->mutable_change_ttl()->set_remove(true); break;
+    case Operation::Type::kPutOrdered:
+      out->mutable_ordered_put()->set_value(in.value);
+      out->mutable_ordered_put()->set_crc32c(ValueChecksum(in.key, in.value));
+      out->mutable_ordered_put()->set_has_crc32c(true);
+      out->mutable_ordered_put()->set_ttl_ms(ttl_ms);
+      break;
   }
 }
 
@@ -64,6 +79,19 @@ WriteResult ToResult(const v1::WriteResponse& in) {
   out.length = in.length();
   out.failed_condition = in.failed_condition();
   out.current_version = in.current_version();
+  return out;
+}
+
+// For a single write that only a batch can express.
+WriteResult ToResult(const v1::BatchResponse& in) {
+  WriteResult out;
+  out.applied = in.conditions_held();
+  out.version = in.version();
+  out.failed_condition = in.failed_condition();
+  out.current_version = in.current_version();
+  if (in.items().empty()) return out;
+  out.existed = in.items(0).existed();
+  out.counter = in.items(0).counter();
   return out;
 }
 
@@ -123,6 +151,9 @@ RequestItem DeleteItem(std::string_view key, const WriteOptions& options) {
 }
 
 RequestItem IncrementItem(std::string_view key, int64_t delta, const WriteOptions& options) {
+  if (IsFinite(options.ttl))
+    return BatchItem({Operation::IncrementWithTtl(std::string(key), delta, options.ttl)}, options,
+                     {});
   RequestItem item;
   item.mutable_increment()->set_key(std::string(key));
   item.mutable_increment()->set_delta(delta);
@@ -157,7 +188,7 @@ RequestItem BatchPieceItem(const std::vector<Operation>& operations,
 
 absl::StatusOr<WriteResult> WriteAnswer(const absl::StatusOr<ResponseItem>& answer) {
   if (!answer.ok()) return answer.status();
-  return ToResult(answer->write());
+  return answer->has_batch() ? ToResult(answer->batch()) : ToResult(answer->write());
 }
 
 absl::StatusOr<std::optional<Value>> GetAnswer(std::string_view key,
@@ -184,9 +215,18 @@ absl::StatusOr<std::vector<std::optional<Value>>> MultiGetAnswer(
   return values;
 }
 
-absl::StatusOr<BatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer) {
+std::vector<std::string> OrderedKeysOf(const v1::BatchResponse& batch) {
+  std::vector<std::string> keys;
+  for (const auto& item : batch.items()) {
+    if (!item.key().empty()) keys.push_back(item.key());
+  }
+  return keys;
+}
+
+absl::StatusOr<OrderedBatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer) {
   if (!answer.ok()) return answer.status();
-  BatchResult result;
+  OrderedBatchResult result;
+  result.keys = OrderedKeysOf(answer->batch());
   result.conditions_held = answer->batch().conditions_held();
   result.version = answer->batch().version();
   result.items.reserve(answer->batch().items_size());

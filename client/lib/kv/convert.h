@@ -28,6 +28,8 @@ absl::StatusOr<std::optional<Value>> GetAnswer(std::string_view key,
                                                absl::StatusOr<ResponseItem> answer);
 absl::StatusOr<std::vector<std::optional<Value>>> MultiGetAnswer(
     const std::vector<std::string>& keys, absl::StatusOr<ResponseItem> answer);
-absl::StatusOr<BatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer);
+absl::StatusOr<OrderedBatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer);
+// The keys that the batch's ordered puts have created.
+std::vector<std::string> OrderedKeysOf(const v1::BatchResponse& batch);
 
 }  // namespace kvd::client

@@ -181,13 +181,7 @@ absl::StatusOr<WriteResult> ClientImpl::PutKeepingLifetime(const std::string& ke
                                                            const WriteOptions& options) {
   RequestItem item = BatchItem({Operation::Put(key, value)}, options, {});
   item.mutable_batch()->mutable_operations(0)->mutable_put()->set_keep_lifetime(true);
-  auto response = Call({"Put", absl::OkStatus(), options.deadline}, std::move(item));
-  if (!response.ok()) return response.status();
-  WriteResult result;
-  result.applied = response->batch().conditions_held();
-  result.version = response->batch().version();
-  result.current_version = response->batch().current_version();
-  return result;
+  return WriteAnswer(Call({"Put", absl::OkStatus(), options.deadline}, std::move(item)));
 }
 
 absl::StatusOr<std::vector<LeaseInfo>> ClientImpl::Leases(uint64_t id) {

@@ -105,7 +105,10 @@ class StreamScanner : public LeaseAwareScanner {
   }
 
   bool Open() {
-    if (request_.limit() != 0 && rows_ >= request_.limit()) {
+    // Stores up to 0.3.0 refuse an empty range.
+    bool empty =
+        !request_.range().end().empty() && request_.range().start() == request_.range().end();
+    if (empty || (request_.limit() != 0 && rows_ >= request_.limit())) {
       finished_ = true;
       return false;
     }

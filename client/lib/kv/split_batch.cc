@@ -51,7 +51,11 @@ void SplitBatch::OnAnswer(const Piece& piece, const absl::StatusOr<ResponseItem>
   auto result = BatchAnswer(answer);
   --running_;
   if (result.ok() && result->items.size() == piece.size()) {
-    for (size_t i = 0; i < piece.size(); ++i) result_.items[piece[i]] = result->items[i];
+    for (size_t i = 0; i < piece.size(); ++i) {
+      result_.items[piece[i]] = result->items[i];
+      const std::string& key = answer->batch().items(static_cast<int>(i)).key();
+      if (!key.empty()) ordered_keys_[piece[i]] = key;
+    }
     result_.version = std::max(result_.version, result->version);
   } else if (InfoOf(result.status()).kind == ErrorKind::kConflict && piece.size() > 1) {
     // Its keys are several groups' by now; nothing of it was applied.
@@ -68,6 +72,7 @@ void SplitBatch::OnAnswer(const Piece& piece, const absl::StatusOr<ResponseItem>
 
 void SplitBatch::Finish() {
   if (!status_.ok()) return done_(status_);
+  for (auto& [position, key] : ordered_keys_) result_.keys.push_back(std::move(key));
   done_(std::move(result_));
 }
 

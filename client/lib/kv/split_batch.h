@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -13,7 +14,7 @@ namespace kvd::client {
 // Keeps itself alive until it is over. Lives on the session's loop.
 class SplitBatch : public std::enable_shared_from_this<SplitBatch> {
  public:
-  using Done = std::function<void(absl::StatusOr<BatchResult>)>;
+  using Done = std::function<void(absl::StatusOr<OrderedBatchResult>)>;
 
   // Both given outlive it. `step`: how long each request may take.
   SplitBatch(Loop* loop, Session* session, Duration step, std::vector<Operation> operations,
@@ -44,7 +45,8 @@ class SplitBatch : public std::enable_shared_from_this<SplitBatch> {
   size_t locates_ = 0;
   int running_ = 0;
   absl::Status status_;
-  BatchResult result_;
+  OrderedBatchResult result_;
+  std::map<size_t, std::string> ordered_keys_;  // by the position of the operation
 };
 
 }  // namespace kvd::client

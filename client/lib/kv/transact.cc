@@ -37,11 +37,14 @@ std::string& ContendedKey() {
 // needs no lock, so concurrent commits share a sync.
 void LeadWithBlindUpdate(std::vector<Operation>* operations) {
   auto blind = std::ranges::find_if(*operations, [](const Operation& op) {
-    return op.type == Operation::Type::kIncrement || op.type == Operation::Type::kAppend;
+    return op.type == Operation::Type::kIncrement || op.type == Operation::Type::kAppend ||
+           op.type == Operation::Type::kIncrementWithTtl;
   });
   if (blind == operations->end()) return;
   std::stable_partition(operations->begin(), operations->end(),
-                        [key = blind->key](const Operation& op) { return op.key == key; });
+                        [key = blind->key](const Operation& op) {
+                          return op.key == key && op.type != Operation::Type::kPutOrdered;
+                        });
 }
 
 // Conditions precede operations, so in a transaction with reads a condition that always holds must
@@ -144,11 +147,12 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   attempts->in_turn = false;
   uint64_t snapshot = attempts->locked.timestamp();
   SteadyReads steady;
+  auto as_of = [&] {
+    return ReadOptions{
+        .consistency = Consistency::kSnapshot, .timestamp = snapshot, .deadline = left()};
+  };
   auto read = [&](const std::vector<std::string>& keys) {
-    ReadOptions as_of;
-    as_of.consistency = Consistency::kSnapshot;
-    as_of.timestamp = snapshot;
-    RequestItem item = MultiGetItem(keys, as_of);
+    RequestItem item = MultiGetItem(keys, as_of());
     v1::MultiGetRequest* get = item.mutable_multi_get();
     get->set_tell_unchanged(true);
     if (!turn.empty() && std::find(keys.begin(), keys.end(), turn) != keys.end()) {
@@ -164,15 +168,9 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
     return MultiGetAnswer(keys, std::move(answer));
   };
   uint64_t rows_left = kScannedRowsMax;
-  auto read_range = [&](const std::string& start, const std::string& end,
-                        uint64_t limit) -> absl::StatusOr<TransactionKeys::StoredRows> {
-    ScanOptions scan;
-    scan.start = start;
-    scan.end = end;
-    scan.limit = std::min(limit == 0 ? rows_left + 1 : limit, rows_left + 1);
-    scan.read.consistency = Consistency::kSnapshot;
-    scan.read.timestamp = snapshot;
-    scan.read.deadline = left();
+  auto read_range = [&](ScanOptions scan) -> absl::StatusOr<TransactionKeys::StoredRows> {
+    scan.limit = std::min(scan.limit == 0 ? rows_left + 1 : scan.limit, rows_left + 1);
+    scan.read = as_of();
     TransactionKeys::StoredRows out;
     auto scanner = Scan(scan);
     while (scanner->Next()) out.rows.emplace_back(scanner->key(), scanner->value().bytes);
@@ -184,7 +182,8 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
     out.timestamp = snapshot = scanner->timestamp();
     return out;
   };
-  TransactionKeys keys(read, read_range);
+  TransactionKeys keys(read, read_range,
+                       [&](const std::string& key) { return ReadLifetime(key, as_of()); });
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
@@ -193,7 +192,7 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   if (!committed.ok()) return committed.status();
   // A turn without a write delays the next one.
   if (attempts->in_turn && keys.Writes(turn_key)) ContendedKey() = turn_key;
-  keys.NoteCommitted(*committed != 0 ? *committed : snapshot);
+  keys.NoteCommitted(*committed != 0 ? *committed : snapshot, attempts->ordered_keys);
   return absl::OkStatus();
 }
 
@@ -240,6 +239,7 @@ absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool re
       (absl::IsInvalidArgument(answer.status()) || absl::IsFailedPrecondition(answer.status())))
     return ConflictError("", std::string(answer.status().message()));
   if (!answer.ok()) return answer.status();
+  attempts->ordered_keys = OrderedKeysOf(answer->batch());
   if (put ? answer->write().applied() : answer->batch().conditions_held())
     return CommitTimestamp(*answer);
   uint32_t failed = put ? answer->write().failed_condition() : answer->batch().failed_condition();

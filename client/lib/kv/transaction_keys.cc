@@ -1,9 +1,11 @@
 #include "client/lib/kv/transaction_keys.h"
 
+#include <algorithm>
 #include <charconv>
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/kv/check_options.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
@@ -63,13 +65,20 @@ absl::Status TransactionKeys::FetchUnknown(const std::vector<std::string>& missi
     }
     // What was appended or added without knowing the value.
     if (!key.write.has_value()) continue;
-    Operation blind = *std::exchange(key.write, std::nullopt);
-    absl::Status again = blind.type == Operation::Type::kAppend
-                             ? Append(missing[i], blind.value)
-                             : Increment(missing[i], blind.delta);
+    absl::Status again = Replay(*std::exchange(key.write, std::nullopt));
     if (!again.ok()) return failure_ = again;
   }
   return absl::OkStatus();
+}
+
+absl::Status TransactionKeys::Replay(const Operation& blind) {
+  switch (blind.type) {
+    case Operation::Type::kAppend: return Append(blind.key, blind.value);
+    case Operation::Type::kIncrement: return Increment(blind.key, blind.delta);
+    case Operation::Type::kIncrementWithTtl:
+      return IncrementWithTtl(blind.key, blind.delta, OperationTtl(blind));
+    default: return ChangeTtl(blind);
+  }
 }
 
 absl::StatusOr<std::optional<std::string>> TransactionKeys::Get(std::string_view key) {
@@ -90,10 +99,34 @@ absl::StatusOr<std::vector<std::optional<std::string>>> TransactionKeys::MultiGe
 
 absl::StatusOr<Transaction::Rows> TransactionKeys::Scan(std::string_view start,
                                                         std::string_view end, uint64_t limit) {
+  return ScanRange({std::string(start), std::string(end)}, limit, /*reverse=*/false);
+}
+
+absl::StatusOr<Transaction::Rows> TransactionKeys::ScanReverse(std::string_view start,
+                                                               std::string_view end,
+                                                               uint64_t limit) {
+  return ScanRange({std::string(start), std::string(end)}, limit, /*reverse=*/true);
+}
+
+absl::Status TransactionKeys::CheckNoOrderedPutIn(const KeyRange& range) const {
+  for (const auto& [put, created] : ordered_puts_) {
+    // The key continues with a hexadecimal digit.
+    if (!range.Overlaps({put.key + '0', put.key + 'g'})) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the scan may contain this transaction's ordered put with the prefix ", Printable(put.key),
+        ", whose key is unknown until the commit: scan before the put"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Transaction::Rows> TransactionKeys::ScanRange(const KeyRange& range, uint64_t limit,
+                                                             bool reverse) {
+  if (range.Empty() && range.start == range.end) return Rows();
+  if (absl::Status complete = CheckNoOrderedPutIn(range); !complete.ok()) return complete;
   // What this transaction writes there hides rows, or adds some.
-  auto first = keys_.lower_bound(start);
-  auto last = end.empty() ? keys_.end() : keys_.lower_bound(end);
-  if (!end.empty() && end <= start) last = first;
+  auto first = keys_.lower_bound(range.start);
+  auto last = range.end.empty() ? keys_.end() : keys_.lower_bound(range.end);
+  if (range.Empty()) last = first;
   std::vector<std::string> blind;
   uint64_t deletes = 0;
   for (auto key = first; key != last; ++key) {
@@ -102,17 +135,22 @@ absl::StatusOr<Transaction::Rows> TransactionKeys::Scan(std::string_view start,
   }
   absl::Status known = Fetch(blind);
   if (!known.ok()) return known;
-  auto stored = read_range_(std::string(start), std::string(end), limit == 0 ? 0 : limit + deletes);
+  uint64_t wanted = limit == 0 || limit > UINT64_MAX - deletes ? 0 : limit + deletes;
+  auto stored =
+      read_range_({.start = range.start, .end = range.end, .limit = wanted, .reverse = reverse});
   if (!stored.ok()) return failure_ = stored.status();
-  bool cut = limit != 0 && stored->rows.size() == limit + deletes;
-  std::string read_to = cut ? stored->rows.back().first + '\0' : std::string(end);
-  ranges_.push_back(Condition::Unchanged(std::string(start), read_to, stored->timestamp));
-  scanned_.push_back(Condition::Unchanged(std::string(start), std::string(end), stored->timestamp));
+  KeyRange read = range;
+  if (wanted != 0 && stored->rows.size() == wanted) {
+    const std::string& reached = stored->rows.back().first;
+    read = reverse ? KeyRange{reached, range.end} : KeyRange{range.start, reached + '\0'};
+  }
+  ranges_.push_back(Condition::Unchanged(read.start, read.end, stored->timestamp));
+  scanned_.push_back(Condition::Unchanged(range.start, range.end, stored->timestamp));
 
   std::map<std::string, std::string> rows(std::make_move_iterator(stored->rows.begin()),
                                           std::make_move_iterator(stored->rows.end()));
   for (auto key = first; key != last; ++key) {
-    if (!key->second.write.has_value() || (cut && key->first >= read_to)) continue;
+    if (!key->second.write.has_value() || !read.Contains(key->first)) continue;
     if (key->second.value.has_value()) {
       rows[key->first] = *key->second.value;
     } else {
@@ -120,6 +158,7 @@ absl::StatusOr<Transaction::Rows> TransactionKeys::Scan(std::string_view start,
     }
   }
   Rows out(std::make_move_iterator(rows.begin()), std::make_move_iterator(rows.end()));
+  if (reverse) std::reverse(out.begin(), out.end());
   if (limit != 0 && out.size() > limit) out.resize(limit);
   return out;
 }
@@ -152,7 +191,20 @@ absl::Status TransactionKeys::OnCommit(const std::function<void(uint64_t)>& comm
   return absl::OkStatus();
 }
 
-void TransactionKeys::NoteCommitted(uint64_t timestamp) const {
+absl::Status TransactionKeys::PutOrdered(std::string_view prefix, std::string_view value,
+                                         const KeyCallback& created,
+                                         std::chrono::milliseconds ttl) {
+  Operation put = Operation::PutOrdered(std::string(prefix), std::string(value), ttl);
+  if (absl::Status valid = CheckTtlOf(put); !valid.ok()) return failure_ = valid;
+  ordered_puts_.emplace_back(std::move(put), created);
+  return absl::OkStatus();
+}
+
+void TransactionKeys::NoteCommitted(uint64_t timestamp,
+                                    const std::vector<std::string>& ordered_keys) const {
+  for (size_t i = 0; i < std::min(ordered_puts_.size(), ordered_keys.size()); ++i) {
+    if (const KeyCallback& created = ordered_puts_[i].second) created(ordered_keys[i]);
+  }
   for (const auto& committed : on_commit_) committed(timestamp);
 }
 
@@ -201,8 +253,9 @@ void TransactionKeys::Modify(Key* key, Operation change, std::string value) {
 }
 
 absl::Status TransactionKeys::Append(std::string_view key, std::string_view suffix) {
+  if (absl::Status prepared = PrepareToModify(key); !prepared.ok()) return prepared;
   Key& k = keys_[std::string(key)];
-  if (k.write.has_value() && k.write->type == Operation::Type::kIncrement) {
+  if (k.write.has_value() && k.write->type != Operation::Type::kAppend) {
     absl::Status known = Know(key);
     if (!known.ok()) return known;
   }
@@ -218,6 +271,7 @@ absl::Status TransactionKeys::Append(std::string_view key, std::string_view suff
 }
 
 absl::Status TransactionKeys::Increment(std::string_view key, int64_t delta) {
+  if (absl::Status prepared = PrepareToModify(key); !prepared.ok()) return prepared;
   Key& k = keys_[std::string(key)];
   bool sums = k.write.has_value() && k.write->type == Operation::Type::kIncrement;
   int64_t sum = 0;
@@ -254,6 +308,7 @@ std::vector<Operation> TransactionKeys::Operations() const {
   for (const auto& [name, key] : keys_) {
     if (key.write.has_value()) operations.push_back(*key.write);
   }
+  for (const auto& [put, created] : ordered_puts_) operations.push_back(put);
   return operations;
 }
 

@@ -9,8 +9,14 @@
 #include <vector>
 
 #include "kvd/client.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::client {
+
+struct KeyLifetime {
+  uint64_t ttl_ms = 0;  // remaining; 0: no TTL
+  bool leased = false;
+};
 
 class TransactionKeys : public Transaction {
  public:
@@ -23,11 +29,15 @@ class TransactionKeys : public Transaction {
     Rows rows;
     uint64_t timestamp = 0;
   };
-  using ReadRange = std::function<absl::StatusOr<StoredRows>(
-      const std::string& start, const std::string& end, uint64_t limit)>;
+  using ReadRange = std::function<absl::StatusOr<StoredRows>(const ScanOptions& scan)>;
+  // Reads a key's lifetime, likewise; nothing if the key is missing.
+  using ReadLifetime =
+      std::function<absl::StatusOr<std::optional<KeyLifetime>>(const std::string& key)>;
 
-  TransactionKeys(Read read, ReadRange read_range)
-      : read_(std::move(read)), read_range_(std::move(read_range)) {}
+  TransactionKeys(Read read, ReadRange read_range, ReadLifetime read_lifetime)
+      : read_(std::move(read)),
+        read_range_(std::move(read_range)),
+        read_lifetime_(std::move(read_lifetime)) {}
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) override;
   absl::StatusOr<std::vector<std::optional<std::string>>> MultiGet(
@@ -42,9 +52,20 @@ class TransactionKeys : public Transaction {
                           std::chrono::milliseconds ttl) override;
   absl::Status Require(const Condition& condition) override;
   absl::Status OnCommit(const std::function<void(uint64_t)>& committed) override;
+  absl::StatusOr<Rows> ScanReverse(std::string_view start, std::string_view end,
+                                   uint64_t limit) override;
+  absl::Status PutOrdered(std::string_view prefix, std::string_view value,
+                          const KeyCallback& created, std::chrono::milliseconds ttl) override;
 
-  // Runs the callbacks of OnCommit.
-  void NoteCommitted(uint64_t timestamp) const;
+  // transaction_ttl.cc
+  absl::Status IncrementWithTtl(std::string_view key, int64_t delta,
+                                std::chrono::milliseconds ttl) override;
+  absl::Status SetTtl(std::string_view key, std::chrono::milliseconds ttl) override;
+  absl::Status ExtendTtl(std::string_view key, std::chrono::milliseconds extension) override;
+  absl::Status RemoveTtl(std::string_view key) override;
+
+  // Runs the callbacks of PutOrdered and OnCommit.
+  void NoteCommitted(uint64_t timestamp, const std::vector<std::string>& ordered_keys) const;
   const std::vector<Condition>& required() const { return required_; }
   // In milliseconds; 0: none.
   uint64_t TtlOf(const std::string& key) const { return keys_.at(key).ttl_ms; }
@@ -81,10 +102,24 @@ class TransactionKeys : public Transaction {
   absl::Status Know(std::string_view name);
   // Adds an append or an increment to the write of a known key; `value` is its result.
   static void Modify(Key* key, Operation change, std::string value);
+  // Applies a write that was made before its key was read.
+  absl::Status Replay(const Operation& blind);
+  absl::StatusOr<Rows> ScanRange(const KeyRange& range, uint64_t limit, bool reverse);
+  absl::Status CheckNoOrderedPutIn(const KeyRange& range) const;
+
+  // transaction_ttl.cc
+  absl::Status ChangeTtl(const Operation& change);
+  // No single operation modifies a value and changes its TTL. So this replaces the key's pending
+  // modification or TTL change with a put that has the resulting value and TTL.
+  absl::Status ConvertToPut(const std::string& name);
+  // Calls ConvertToPut if the key has a pending TTL change.
+  absl::Status PrepareToModify(std::string_view name);
 
   const Read read_;
   const ReadRange read_range_;
+  const ReadLifetime read_lifetime_;
   std::map<std::string, Key, std::less<>> keys_;
+  std::vector<std::pair<Operation, KeyCallback>> ordered_puts_;
   std::vector<Condition> ranges_;
   std::vector<Condition> scanned_;
   std::vector<Condition> required_;

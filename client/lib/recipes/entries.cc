@@ -40,6 +40,16 @@ KeyRange RangeOf(const EntryQuery& query) {
 }
 
 absl::StatusOr<Entries> ReadEntries(Client* client, const EntryQuery& query) {
+  Entries out;
+  auto timestamp =
+      VisitEntries(client, query, [&](Entry entry) { out.rows.push_back(std::move(entry)); });
+  if (!timestamp.ok()) return timestamp.status();
+  out.timestamp = *timestamp;
+  return out;
+}
+
+absl::StatusOr<uint64_t> VisitEntries(Client* client, const EntryQuery& query,
+                                      const std::function<void(Entry)>& visit) {
   constexpr uint64_t kPageRows = 1'024;
   KeyRange range = RangeOf(query);
   ScanOptions scan;
@@ -48,7 +58,9 @@ absl::StatusOr<Entries> ReadEntries(Client* client, const EntryQuery& query) {
   scan.limit = query.limit == 0 ? kPageRows : query.limit;
   scan.reverse = query.reverse;
   scan.keys_only = query.keys_only;
-  Entries out;
+  if (query.timestamp != 0)
+    scan.read = {.consistency = Consistency::kSnapshot, .timestamp = query.timestamp};
+  uint64_t left = query.limit == 0 ? UINT64_MAX : query.limit;
   while (scan.start < scan.end) {
     auto scanner = client->Scan(scan);
     std::string last;
@@ -56,23 +68,21 @@ absl::StatusOr<Entries> ReadEntries(Client* client, const EntryQuery& query) {
     for (; scanner->Next(); ++seen) {
       last = scanner->key();
       auto number = NumberIn(query.prefix, last);
-      if (number && (query.limit == 0 || out.rows.size() < query.limit))
-        out.rows.push_back({last, *number, scanner->value()});
+      if (!number || left == 0) continue;
+      visit({last, *number, scanner->value()});
+      --left;
     }
     if (!scanner->status().ok()) return scanner->status();
-    out.timestamp = scanner->timestamp();
-    if (seen < scan.limit || (query.limit != 0 && out.rows.size() == query.limit)) break;
+    scan.read = {.consistency = Consistency::kSnapshot, .timestamp = scanner->timestamp()};
+    if (seen < scan.limit || left == 0) break;
     ContinueAfter(query.prefix, last, &scan);
     scan.limit = std::min(scan.limit * 8, kPageRows);
-    scan.read.consistency = Consistency::kSnapshot;
-    scan.read.timestamp = out.timestamp;
   }
-  return out;
+  return scan.read.timestamp;
 }
 
 void AwaitChange(Client* client, const std::vector<EntryQuery>& queries, uint64_t after,
-                 Clock::time_point until) {
-  constexpr milliseconds kReadAgainAfter{2'000};
+                 Clock::time_point until, std::chrono::seconds interval) {
   WatchOptions options;
   options.start = RangeOf(queries.front()).start;
   options.end = RangeOf(queries.back()).end;
@@ -84,7 +94,7 @@ void AwaitChange(Client* client, const std::vector<EntryQuery>& queries, uint64_
     });
   };
   auto watcher = client->Watch(options);
-  Clock::time_point end = std::min(until, Clock::now() + kReadAgainAfter);
+  Clock::time_point end = std::min(until, Clock::now() + interval);
   while (Clock::now() < end) {
     auto next = watcher->Next(Left(end));
     if (!next.ok()) return std::this_thread::sleep_for(milliseconds(50));

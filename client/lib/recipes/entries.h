@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -35,16 +36,22 @@ struct EntryQuery {
   uint64_t limit = 0;  // 0: all
   bool reverse = false;
   bool keys_only = false;
+  uint64_t timestamp = 0;  // 0: now
 };
 absl::StatusOr<Entries> ReadEntries(Client* client, const EntryQuery& query);
+// The same without keeping the entries. Returns the timestamp.
+absl::StatusOr<uint64_t> VisitEntries(Client* client, const EntryQuery& query,
+                                      const std::function<void(Entry)>& visit);
 
 // The smallest range that has the keys of the query.
 KeyRange RangeOf(const EntryQuery& query);
 
+inline constexpr std::chrono::seconds kReadAgainAfter{2};
+
 // Waits until `until` for a change, after the timestamp, of a numbered key of one of `queries`,
-// which are in key order. Also returns after an error, and after two seconds: the caller reads
+// which are in key order. Also returns after an error, and after `interval`: the caller reads
 // again in any case.
 void AwaitChange(Client* client, const std::vector<EntryQuery>& queries, uint64_t after,
-                 Clock::time_point until);
+                 Clock::time_point until, std::chrono::seconds interval = kReadAgainAfter);
 
 }  // namespace kvd::recipes

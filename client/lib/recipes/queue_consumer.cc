@@ -1,108 +1,158 @@
 #include "client/lib/recipes/queue_consumer.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/kv/transact_for.h"
+#include "client/lib/recipes/taken_item.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::recipes {
 
-absl::StatusOr<std::unique_ptr<QueueItem>> QueueConsumer::Take() {
-  const Clock::time_point until = EndOf(hold_.wait);
-  while (true) {
+absl::StatusOr<std::vector<std::unique_ptr<QueueItem>>> QueueConsumer::Take() {
+  for (bool first_round = true; claim_version_ == 0; first_round = false) {
     if (lease_ == nullptr) {
       auto granted = client_->Grant({.ttl = hold_.ttl, .on_lost = hold_.on_lost});
       if (!granted.ok()) return granted.status();
       lease_ = *std::move(granted);
     }
-    MaybeClaim claim = ClaimFirst();
-    // The lease has expired during the wait. It held no claim, so a new one serves as well.
-    if (absl::IsNotFound(claim.status())) {
+    const Clock::time_point began = Clock::now();
+    absl::Status status = Prepare(first_round);
+    if (status.ok()) status = ClaimOrWait(began);
+    if (absl::IsNotFound(status)) {
+      // The lease has expired during the wait. It held no claim, so a new one serves as well.
       lease_.reset();
-      continue;
+    } else if (!status.ok()) {
+      return status;
     }
-    if (!claim.ok()) return claim.status();
-    if (claim->has_value()) {
-      return std::make_unique<TakenItem>(client_, keys_, retries_.value_or(QueueOptions()),
-                                         **std::move(claim), std::move(lease_));
-    }
-    if (std::exchange(changed_, false)) continue;
-    if (Clock::now() >= until)
-      return absl::DeadlineExceededError(
-          absl::StrCat("queue ", Printable(keys_.name()), " has no unclaimed work"));
-    std::vector<EntryQuery> watched = {{.prefix = keys_.claims()}, {.prefix = keys_.items()}};
-    if (retries_) watched.push_back({.prefix = keys_.delayed()});
-    AwaitChange(client_, watched, read_at_, std::min(until, next_due_));
   }
+  auto lease = std::make_shared<ClaimLease>(std::move(lease_), claim_version_);
+  std::vector<std::unique_ptr<QueueItem>> items;
+  items.reserve(claimed_.size());
+  for (StoredItem& item : claimed_) {
+    items.push_back(std::make_unique<TakenItem>(client_, keys_, retries_.value_or(QueueOptions()),
+                                                std::move(item), lease,
+                                                /*shares_lease=*/claimed_.size() > 1));
+  }
+  return items;
+}
+
+absl::Status QueueConsumer::Prepare(bool first_round) {
+  if (first_round || !line_.key().empty()) {
+    if (absl::Status read = line_.Read(); !read.ok()) return read;
+  }
+  if (line_.may_enter() && (!first_round || !line_.ahead().empty())) {
+    if (absl::Status entered = line_.Enter(lease_->id(), count_); !entered.ok()) return entered;
+    // Workers that arrive together would all move the same items. Lease IDs are random.
+    if (lease_->id() % (line_.ahead().size() + 1) != 0) return absl::OkStatus();
+  }
+  return retries_ ? PromoteDue() : absl::OkStatus();
 }
 
 absl::Status QueueConsumer::PromoteDue() {
-  constexpr uint64_t kPromotedMax = 8;  // in one search
-  auto delayed =
-      ReadEntries(client_, {.prefix = keys_.delayed(), .limit = kPromotedMax, .keys_only = true});
+  constexpr uint64_t kLookahead = 8;
+  auto delayed = ReadEntries(client_, {.prefix = keys_.delayed(),
+                                       .limit = kLookahead + line_.WantedAhead() + count_,
+                                       .keys_only = true});
   if (!delayed.ok()) return delayed.status();
   next_due_ = Clock::time_point::max();
+  bool promoted = false;
   for (const Entry& entry : delayed->rows) {
     if (uint64_t now = WallMicros(); entry.number > now) {
       next_due_ = EndOf(std::chrono::milliseconds((entry.number - now) / 1'000 + 1));
       break;
     }
-    absl::Status moved =
-        client_->Transact([&](Transaction& t) { return keys_.Promote(t, entry.key); });
+    absl::Status moved = client_->Transact(
+        [&](Transaction& t) { return keys_.Promote(t, keys_.PositionOf(entry)); });
     if (!moved.ok()) return moved;
+    promoted = true;
+  }
+  return promoted && !line_.ahead().empty() ? line_.Read() : absl::OkStatus();
+}
+
+absl::Status QueueConsumer::ClaimOrWait(Clock::time_point round_began) {
+  uint64_t ahead = line_.WantedAhead();
+  auto free = keys_.ReadFree(ahead + count_, ahead == 0 ? 0 : line_.timestamp());
+  if (!free.ok()) return free.status();
+  if (!free->rows.empty()) {
+    absl::Status evicted = line_.EvictStalled(free->rows.front(), Clock::now() - round_began);
+    if (!evicted.ok()) return evicted;
+    ahead = line_.WantedAhead();
+  }
+  std::vector<std::string> positions;
+  for (size_t i = ahead; i < free->rows.size() && positions.size() < count_; ++i)
+    positions.push_back(keys_.PositionOf(free->rows[i]));
+  if (!positions.empty()) return Claim(std::move(positions));
+  if (Clock::now() >= until_) {
+    if (ahead == 0)
+      return absl::DeadlineExceededError(
+          absl::StrCat("queue ", Printable(keys_.name()), " has no unclaimed work"));
+    line_.Ignore();
+  } else if (!line_.may_enter()) {
+    Wait(line_.key().empty() ? free->timestamp : line_.timestamp(), !free->rows.empty());
   }
   return absl::OkStatus();
 }
 
-QueueConsumer::MaybeClaim QueueConsumer::ClaimFirst() {
-  constexpr uint64_t kMoreThanTaken = 8;
-  auto taken = ReadEntries(client_, {.prefix = keys_.claims(), .keys_only = true});
-  if (!taken.ok()) return taken.status();
-  read_at_ = taken->timestamp;
-  if (absl::Status due = retries_ ? PromoteDue() : absl::OkStatus(); !due.ok()) return due;
-  auto items =
-      ReadEntries(client_, {.prefix = keys_.items(), .limit = taken->rows.size() + kMoreThanTaken});
-  if (!items.ok()) return items.status();
-  for (const Entry& item : items->rows) {
-    if (std::ranges::binary_search(taken->rows, item.number, {}, &Entry::number)) continue;
-    MaybeClaim claim = retries_ ? ClaimCounted(item) : ClaimUncounted(item);
-    if (!claim.ok() || claim->has_value()) return claim;
-    changed_ = true;
+void QueueConsumer::Wait(uint64_t after, bool any_free) {
+  if (!line_.ahead().empty()) {
+    uint64_t previous = line_.ahead().back().number;
+    // Many idle workers must not all poll at the same rate.
+    constexpr ptrdiff_t kSlowdownMax = 15;
+    auto interval =
+        kReadAgainAfter * (any_free ? 1 : std::min(std::ssize(line_.ahead()), kSlowdownMax));
+    return AwaitChange(client_, {{.prefix = keys_.waiters(), .first = previous, .last = previous}},
+                       after, until_, interval);
   }
-  return std::nullopt;
+  std::vector<EntryQuery> watched = {{.prefix = keys_.claims()}, {.prefix = keys_.items()}};
+  if (retries_) watched.push_back({.prefix = keys_.delayed()});
+  AwaitChange(client_, watched, after, std::min(until_, next_due_));
 }
 
-QueueConsumer::MaybeClaim QueueConsumer::ClaimUncounted(const Entry& item) {
-  std::string claim = keys_.Claim(item.number);
-  // After a restore the same key may have another item.
-  auto put = client_->PutWithLease(
-      claim, hold_.owner, lease_->id(),
-      {.conditions = {Condition::Absent(claim),
-                      Condition::VersionEquals(item.key, item.value.version)}});
-  if (!put.ok()) return put.status();
-  return put->applied ? std::optional(Claim{item, put->version, 0}) : std::nullopt;
+absl::Status QueueConsumer::Claim(std::vector<std::string> positions) {
+  auto abandoned =
+      client::TransactFor(client_, [&](Transaction& t) { return ClaimIn(t, positions); });
+  if (!abandoned.ok()) {
+    bool too_large = absl::IsInvalidArgument(abandoned.status()) ||
+                     absl::IsResourceExhausted(abandoned.status());
+    if (!too_large || positions.size() == 1) return abandoned.status();
+    positions.resize(positions.size() / 2);
+    return Claim(std::move(positions));
+  }
+  for (const std::string& position : *abandoned) {
+    if (absl::Status retried = RetryAbandoned(position); !retried.ok()) return retried;
+  }
+  return absl::OkStatus();
 }
 
-QueueConsumer::MaybeClaim QueueConsumer::ClaimCounted(const Entry& item) {
-  std::optional<Claim> claim;
-  absl::Status status = client_->Transact([&](Transaction& t) {
-    auto read = t.MultiGet({keys_.Claim(item.number), item.key, keys_.Attempts(item.number)});
-    if (!read.ok() || (*read)[0].has_value() || (*read)[1] != item.value.bytes)
-      return read.status();
-    std::string count = (*read)[2].value_or("0");
-    uint64_t attempts = std::strtoull(count.c_str(), nullptr, 10);
-    // It was taken and has no claim: that attempt has failed.
-    if (count.ends_with(kTakenMark)) return keys_.Requeue(t, item, attempts, *retries_);
-    t.Put(keys_.Attempts(item.number), std::to_string(attempts + 1) + kTakenMark);
-    absl::Status put = t.PutWithLease(keys_.Claim(item.number), hold_.owner, lease_->id());
-    put.Update(t.OnCommit([&, attempts](uint64_t version) {
-      claim = {item, version, attempts + 1};
-    }));
-    return put;
-  });
+absl::StatusOr<std::vector<std::string>> QueueConsumer::ClaimIn(
+    Transaction& t, const std::vector<std::string>& positions) {
+  auto items = keys_.Read(t, positions);
+  if (!items.ok()) return items.status();
+  std::erase_if(*items, [](const StoredItem& item) { return item.claimed; });
+  std::vector<std::string> abandoned;
+  for (const StoredItem& item : *items) {
+    if (retries_ && item.abandoned) abandoned.push_back(item.position);
+  }
+  if (items->empty() || !abandoned.empty()) return abandoned;
+  claimed_ = *std::move(items);
+  absl::Status status = t.OnCommit([this](uint64_t version) { claim_version_ = version; });
+  for (StoredItem& item : claimed_) {
+    if (retries_)
+      t.Put(keys_.attempts() + item.position, std::to_string(++item.attempts) + kTakenMark);
+    status.Update(t.PutWithLease(keys_.claims() + item.position, hold_.owner, lease_->id()));
+  }
+  if (!line_.key().empty()) t.Delete(line_.key());
   if (!status.ok()) return status;
-  return claim;
+  return abandoned;
+}
+
+absl::Status QueueConsumer::RetryAbandoned(const std::string& position) {
+  return client_->Transact([&](Transaction& t) {
+    auto items = keys_.Read(t, {position});
+    if (!items.ok() || items->empty() || !items->front().abandoned) return items.status();
+    return keys_.Requeue(t, items->front(), *retries_);
+  });
 }
 
 }  // namespace kvd::recipes

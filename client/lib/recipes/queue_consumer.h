@@ -1,43 +1,55 @@
-// One wait for a work item.
+// One wait for work items. docs/internals/queues.md describes its steps.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
-#include "client/lib/recipes/taken_item.h"
+#include "client/lib/recipes/queue_keys.h"
+#include "client/lib/recipes/queue_line.h"
 
 namespace kvd::recipes {
 
 class QueueConsumer {
  public:
   // Without `retries`, attempts are not counted and delayed items are ignored.
-  QueueConsumer(Client* client, std::string_view queue, HoldOptions hold,
+  QueueConsumer(Client* client, std::string_view queue, uint64_t count, HoldOptions hold,
                 std::optional<QueueOptions> retries)
       : client_(client),
         keys_(client, std::string(queue)),
+        count_(count),
         hold_(std::move(hold)),
-        retries_(std::move(retries)) {}
+        retries_(std::move(retries)),
+        until_(EndOf(hold_.wait)),
+        line_(client, keys_.waiters()) {}
 
-  // Call it once.
-  absl::StatusOr<std::unique_ptr<QueueItem>> Take();
+  // Returns 1 to `count` items. Call it once.
+  absl::StatusOr<std::vector<std::unique_ptr<QueueItem>>> Take();
 
  private:
-  using MaybeClaim = absl::StatusOr<std::optional<Claim>>;
-
+  // Reads or enters the line, and moves due items.
+  absl::Status Prepare(bool first_round);
   absl::Status PromoteDue();
-  MaybeClaim ClaimFirst();
-  MaybeClaim ClaimUncounted(const Entry& item);
-  MaybeClaim ClaimCounted(const Entry& item);
+  absl::Status ClaimOrWait(Clock::time_point round_began);
+  void Wait(uint64_t after, bool any_free);
+  absl::Status Claim(std::vector<std::string> positions);
+  // Returns the positions of the abandoned items; if there are any, it claims nothing.
+  absl::StatusOr<std::vector<std::string>> ClaimIn(Transaction& t,
+                                                   const std::vector<std::string>& positions);
+  absl::Status RetryAbandoned(const std::string& position);
 
   Client* const client_;
   const QueueKeys keys_;
+  const uint64_t count_;
   const HoldOptions hold_;
   const std::optional<QueueOptions> retries_;
+  const Clock::time_point until_;
+  QueueLine line_;
   std::unique_ptr<Lease> lease_;
-  uint64_t read_at_ = 0;  // changes after this timestamp end the wait
   Clock::time_point next_due_ = Clock::time_point::max();
-  bool changed_ = false;  // the queue has changed during the last search
+  std::vector<StoredItem> claimed_;
+  uint64_t claim_version_ = 0;  // 0 until the claim has committed
 };
 
 }  // namespace kvd::recipes
