@@ -38,7 +38,7 @@ void GroupByTopic(CLI::App& app) {
   const std::map<std::string, std::set<std::string>> topics = {
       {"Key-value commands",
        {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes",
-        "history", "diff", "undo"}},
+        "history", "diff", "undo", "ttl", "tuple", "collection"}},
       {"Lease and lock commands", {"lease", "lock", "elect"}},
       {"Import and export commands", {"import", "export", "table", "etcd"}},
       {"Query and job commands", {"sql", "job"}},

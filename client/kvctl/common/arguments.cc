@@ -211,9 +211,10 @@ class CommandLine {
 
   // The first positional argument that has no value yet, or takes any number of values.
   CLI::Option* Free() const {
+    static const std::set<std::string> lists = {"FILES", "COLUMN=TYPE", "FIELDS", "VALUES"};
     for (CLI::Option* option :
          at_->get_options([](CLI::Option* each) { return each->get_positional(); })) {
-      bool repeats = option->get_type_name() == "FILES" || option->get_type_name() == "COLUMN=TYPE";
+      bool repeats = lists.contains(option->get_type_name());
       if (option->count() < WantedBy(*option) || repeats) return option;
     }
     return nullptr;

@@ -6,6 +6,7 @@
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/tuple_text.h"
 #include "client/tools/history/diff.h"
 #include "proto/types/timestamp_text.h"
 
@@ -16,7 +17,7 @@ struct DiffArgs {
   std::string prefix, start, end;
   TimeArgument since;
   uint64_t until = 0;
-  bool keys_only = false, count = false;
+  bool keys_only = false, count = false, tuples = false;
 };
 
 struct Counts {
@@ -30,15 +31,16 @@ struct Counts {
 };
 
 void ShowDifference(const Context& context, const char* kind, history::Difference difference,
-                    bool keys_only) {
-  if (keys_only) difference.before = difference.after = std::nullopt;
+                    const DiffArgs& args) {
+  if (args.keys_only) difference.before = difference.after = std::nullopt;
   if (context.json()) {
-    std::cout << "{" << JsonBytes("key", difference.key) << ", \"change\": " << JsonString(kind);
+    std::cout << "{" << KeyForJson(difference.key, args.tuples)
+              << ", \"change\": " << JsonString(kind);
     if (difference.before) std::cout << ", " << JsonBytes("previous", *difference.before);
     if (difference.after) std::cout << ", " << JsonBytes("value", *difference.after);
     std::cout << "}\n";
   } else {
-    std::cout << kind << "\t" << Escape(difference.key);
+    std::cout << kind << "\t" << KeyForLine(difference.key, args.tuples);
     if (difference.before) std::cout << "\t" << Escape(*difference.before);
     if (difference.after) std::cout << "\t" << Escape(*difference.after);
     std::cout << "\n";
@@ -65,7 +67,8 @@ KeyRange RangeOf(const Context& context, const DiffArgs& args) {
   std::string prefix = OrFail(context.Bytes(args.prefix));
   if (!prefix.empty()) return {prefix, PrefixEnd(prefix)};
   KeyRange range{OrFail(context.Bytes(args.start)), OrFail(context.Bytes(args.end))};
-  if (range.Empty()) OrFail(absl::InvalidArgumentError("--start must be below --end"));
+  if (range.Empty() && range.start != range.end)
+    OrFail(absl::InvalidArgumentError("--start must be below --end"));
   return range;
 }
 
@@ -76,12 +79,13 @@ void RunDiff(Context& context, const DiffArgs& args) {
                                                    ") is before --since (",
                                                    TimeText(args.since.timestamp), ")")));
   }
+  if (range.Empty()) return ShowCounts(context, args, {}, args.since.timestamp.value(), args.until);
   client::AnyStore stores = context.stores();
   history::HistoryReader reader(OrFail(context.client()), &stores);
   Counts counts;
   auto show = [&](const history::Difference& difference) {
     const char* kind = counts.Add(difference);
-    if (!args.count) ShowDifference(context, kind, difference, args.keys_only);
+    if (!args.count) ShowDifference(context, kind, difference, args);
   };
   uint64_t since = 0;
   absl::StatusOr<uint64_t> until = ReadSince(args.since, [&](uint64_t start) {
@@ -119,6 +123,7 @@ void AddDiffCommand(CLI::App& app, Context& context) {
   AddTimeOption(command, "--until", "The later time (default: now)", SmallNumbers::kRefused,
                 &args->until);
   command->add_flag("--keys-only", args->keys_only, "Omit the values");
+  AddTuplesFlag(command, &args->tuples);
   command->add_flag("--count", args->count, "Print only the numbers of keys");
   command->footer(
       "The lines are in key order: added KEY VALUE, changed KEY OLD NEW, or deleted KEY OLD.\n"

@@ -1,6 +1,7 @@
 // put, append, cas, incr.
 #include "client/kvctl/kv/kv_commands.h"
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/input_files.h"
 #include "client/kvctl/text/format.h"
@@ -36,7 +37,7 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
     std::string key;
     ValueSource value;
     uint64_t ttl_ms = 0;
-    bool if_absent = false, keep_lifetime = false;
+    bool if_absent = false, keep_lifetime = false, ordered = false;
     uint64_t if_version = 0, lease = 0;
   };
   auto args = std::make_shared<Args>();
@@ -52,6 +53,11 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
   const CLI::Option* if_version = command->add_option(
       "--if-version", args->if_version,
       "Only if the key has this version (see get --version); 0: same as --if-absent");
+  command
+      ->add_flag(
+          "--ordered", args->ordered,
+          "Create and print a unique key that starts with KEY; such keys sort in commit order")
+      ->excludes("--if-absent", "--if-version", "--lease", "--keep-lifetime");
   command->footer(
       "Example: update a value only if it has not changed since it was read\n"
       "  version=$(kvctl -o json get greeting | jq -r .version_text)\n"
@@ -68,6 +74,12 @@ void AddPut(CLI::App& app, Context& context, int* exit_code) {
     }
     Client* client = OrFail(context.client());
     std::string value = args->value.Read(context);
+    if (args->ordered) {
+      OrderedPutResult put = OrFail(client->PutOrdered(key, value, options));
+      *exit_code = ShowWrite(context, put, ", " + JsonBytes("key", put.key),
+                             context.hex ? absl::BytesToHexString(put.key) : Escape(put.key));
+      return;
+    }
     auto result =
         OrFail(args->keep_lifetime ? dynamic_cast<client::ClientImpl&>(*client).PutKeepingLifetime(
                                          key, value, options)
@@ -114,12 +126,16 @@ void AddCas(CLI::App& app, Context& context, int* exit_code) {
 void AddIncr(CLI::App& app, Context& context, int* exit_code) {
   auto key = std::make_shared<std::string>();
   auto delta = std::make_shared<int64_t>(1);
+  auto ttl_ms = std::make_shared<uint64_t>(0);
   CLI::App* command =
       app.add_subcommand("incr", "Add to a decimal counter; a missing key counts as 0");
   command->add_option("key", *key, "The key")->required();
   command->add_option("delta", *delta, "The amount to add")->capture_default_str();
-  command->callback([&context, key, delta, exit_code] {
-    auto result = OrFail(OrFail(context.client())->Increment(OrFail(context.Bytes(*key)), *delta));
+  command->add_option("--ttl-ms", *ttl_ms, "Time to live in milliseconds, if this creates the key");
+  command->callback([&context, key, delta, ttl_ms, exit_code] {
+    WriteOptions options{.ttl = std::chrono::milliseconds(*ttl_ms)};
+    auto result =
+        OrFail(OrFail(context.client())->Increment(OrFail(context.Bytes(*key)), *delta, options));
     *exit_code = ShowWrite(context, result, ", " + JsonNumber("counter", result.counter),
                            std::to_string(result.counter));
   });
@@ -150,6 +166,7 @@ void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
   AddDeleteCommand(app, context, exit_code);
   AddCas(app, context, exit_code);
   AddIncr(app, context, exit_code);
+  AddTtlCommands(app, context, exit_code);
   AddScanCommand(app, context);
   AddTxnCommand(app, context, exit_code);
   AddWatchCommand(app, context);
@@ -157,6 +174,8 @@ void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
   AddHistoryCommand(app, context, exit_code);
   AddDiffCommand(app, context);
   AddUndoCommand(app, context);
+  AddTupleCommands(app, context);
+  AddCollectionCommands(app, context, exit_code);
   AddLeaseCommands(app, context);
   AddLockCommand(app, context, exit_code);
   AddElectCommand(app, context);

@@ -1,9 +1,11 @@
 // The commands on keys, by file, and what their answers have in common.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "client/kvctl/common/context.h"
+#include "kvd/collection.h"
 
 namespace kvd::kvctl {
 
@@ -29,6 +31,18 @@ void AddLockCommand(CLI::App& app, Context& context, int* exit_code);
 void AddElectCommand(CLI::App& app, Context& context);
 // kv_delete_command.cc
 void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code);
+// ttl_commands.cc
+void AddTtlCommands(CLI::App& app, Context& context, int* exit_code);
+// tuple_commands.cc
+void AddTupleCommands(CLI::App& app, Context& context);
+void AddTuplesFlag(CLI::App* command, bool* tuples);
+// collection_commands.cc
+void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code);
+// Adds a command whose first argument is a collection's name.
+CLI::App* AddCollectionCommand(CLI::App* group, Context& context, const char* name,
+                               const char* help, const std::function<void(const Collection&)>& run);
+// record_commands.cc
+void AddRecordCommands(CLI::App* group, Context& context);
 
 // Shows what became of a write: as JSON with `json_extra`, else `text` if it was applied. The exit
 // code.

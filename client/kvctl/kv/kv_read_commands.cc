@@ -1,22 +1,22 @@
 // get, scan.
 #include <unistd.h>
 
-#include <algorithm>
-
 #include "absl/strings/escaping.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/tuple_text.h"
 #include "client/kvctl/transfer/transfer_commands.h"
-#include "proto/types/key_range.h"
+#include "proto/types/page_token.h"
 
 namespace kvd::kvctl {
 namespace {
 
 struct ScanArgs {
-  std::string prefix, start, end;
+  std::string prefix, start, end, page_token;
   uint64_t limit = 0, at = 0;
   bool reverse = false, keys_only = false, count = false, stale = false, table = false;
+  bool tuples = false;
 };
 
 ReadOptions ReadOptionsOf(bool stale, uint64_t at) {
@@ -29,48 +29,53 @@ ReadOptions ReadOptionsOf(bool stale, uint64_t at) {
   return options;
 }
 
-// The keys of `range` that start with `prefix`. A range that is the wrong way round stays as it is:
-// the store refuses it.
-KeyRange Restrict(const KeyRange& range, const std::string& prefix) {
-  if (prefix.empty() || range.Empty()) return range;
-  KeyRange out{std::max(range.start, prefix), PrefixEnd(prefix)};
-  if (out.end.empty() || (!range.end.empty() && range.end < out.end)) out.end = range.end;
-  return out;
-}
-
-void ShowRow(const Context& context, const Scanner& scanner, bool keys_only) {
+void ShowRow(const Context& context, const Scanner& scanner, const ScanArgs& args) {
   if (context.json()) {
-    std::cout << "{" << JsonBytes("key", scanner.key());
-    if (!keys_only) std::cout << ", " << JsonBytes("value", scanner.value().bytes);
+    std::cout << "{" << KeyForJson(scanner.key(), args.tuples);
+    if (!args.keys_only) std::cout << ", " << JsonBytes("value", scanner.value().bytes);
     std::cout << ", " << JsonNumber("version", scanner.value().version) << "}\n";
   } else {
-    std::cout << Escape(scanner.key());
-    if (!keys_only) std::cout << "\t" << Escape(scanner.value().bytes);
+    std::cout << KeyForLine(scanner.key(), args.tuples);
+    if (!args.keys_only) std::cout << "\t" << Escape(scanner.value().bytes);
     std::cout << "\n";
   }
 }
 
-void RunScan(Context& context, const ScanArgs& args) {
-  KeyRange asked{OrFail(context.Bytes(args.start)), OrFail(context.Bytes(args.end))};
-  KeyRange range = Restrict(asked, OrFail(context.Bytes(args.prefix)));
-  ScanOptions options;
+void ShowPageToken(const Context& context, const std::string& token) {
+  if (context.json()) {
+    std::cout << "{\"next_page_token\": " << JsonString(token) << "}\n";
+  } else if (!token.empty()) {
+    std::cout.flush();
+    std::cerr << "next page: --page-token " << token << "\n";
+  }
+}
+
+void RunScan(Context& context, const ScanArgs& args, bool paged) {
+  if (paged && args.limit == 0)
+    throw Failure{absl::InvalidArgumentError("--page-token needs a --limit of at least 1")};
+  ScanOptions options{.start = OrFail(context.Bytes(args.start)),
+                      .end = OrFail(context.Bytes(args.end)),
+                      .limit = args.limit,
+                      .reverse = args.reverse,
+                      .keys_only = args.keys_only,
+                      .count_only = args.count,
+                      .read = ReadOptionsOf(args.stale, args.at)};
+  options = options.WithPrefix(OrFail(context.Bytes(args.prefix)));
+  KeyRange range =
+      OrFail(NarrowScanRange({options.start, options.end}, "", args.page_token, args.reverse));
   options.start = range.start;
   options.end = range.end;
-  options.limit = args.limit;
-  options.reverse = args.reverse;
-  options.keys_only = args.keys_only;
-  options.count_only = args.count;
-  options.read = ReadOptionsOf(args.stale, args.at);
-  uint64_t count = 0;
-  // No key with the prefix is in the range: the last page of many ends like that.
-  if (!range.Empty() || asked.Empty()) {
-    if (args.table)
-      return ExportRows(context, {"-", context.json() ? "jsonl" : "table", range.start}, options);
-    auto scanner = OrFail(context.client())->Scan(options);
-    while (scanner->Next()) ShowRow(context, *scanner, args.keys_only);
-    OrFail(scanner->status());
-    count = scanner->count();
+  if (args.table && !range.Empty())
+    return ExportRows(context, {"-", context.json() ? "jsonl" : "table", range.start}, options);
+  auto scanner = OrFail(context.client())->Scan(options);
+  std::string next_page;
+  while (scanner->Next()) {
+    ShowRow(context, *scanner, args);
+    if (scanner->count() == args.limit) next_page = PageTokenAfter(scanner->key(), args.reverse);
   }
+  OrFail(scanner->status());
+  if (paged) return ShowPageToken(context, next_page);
+  const uint64_t count = scanner->count();
   if (!args.count) return;
   if (context.json()) {
     std::cout << "{\"count\": " << count << "}\n";
@@ -135,7 +140,15 @@ void AddScanCommand(CLI::App& app, Context& context) {
                  "Print the rows of a table, with its column names as a header")
       ->excludes("--count")
       ->excludes("--keys-only");
-  command->callback([&context, args] { RunScan(context, *args); });
+  AddTuplesFlag(command, &args->tuples);
+  command->get_option("--tuples")->excludes("--table");
+  const CLI::Option* paged =
+      command
+          ->add_option(
+              "--page-token", args->page_token,
+              "Read one page of --limit keys, and print the next token; '' for the first page")
+          ->excludes("--count", "--table");
+  command->callback([&context, args, paged] { RunScan(context, *args, paged->count() > 0); });
 }
 
 }  // namespace kvd::kvctl

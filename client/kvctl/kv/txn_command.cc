@@ -12,13 +12,24 @@ namespace {
 struct Outcome {
   std::string failed;  // the first condition that did not hold; empty: all did
   std::vector<std::pair<std::string, std::optional<std::string>>> gets;
+  std::vector<std::string> ordered_keys;
 };
 
 absl::Status Apply(Transaction& t, const TxnOperation& op, Outcome* outcome) {
+  const std::chrono::milliseconds ttl(op.ttl_ms);
   if (op.name == "put") t.Put(op.key, op.value);
   if (op.name == "delete") t.Delete(op.key);
   if (op.name == "append") return t.Append(op.key, op.value);
-  if (op.name == "incr") return t.Increment(op.key, op.delta);
+  if (op.name == "incr")
+    return op.ttl_ms == 0 ? t.Increment(op.key, op.delta)
+                          : t.IncrementWithTtl(op.key, op.delta, ttl);
+  if (op.name == "set-ttl") return t.SetTtl(op.key, ttl);
+  if (op.name == "extend-ttl") return t.ExtendTtl(op.key, ttl);
+  if (op.name == "remove-ttl") return t.RemoveTtl(op.key);
+  if (op.name == "put-ordered") {
+    auto created = [outcome](const std::string& key) { outcome->ordered_keys.push_back(key); };
+    return t.PutOrdered(op.key, op.value, created, ttl);
+  }
   if (op.name != "get") return absl::OkStatus();
   auto value = t.Get(op.key);
   if (!value.ok()) return value.status();
@@ -59,6 +70,9 @@ void Show(const Context& context, const Outcome& outcome) {
       if (value) std::cout << ", " << JsonBytes("value", *value);
       std::cout << "}";
     }
+    for (size_t i = 0; i < outcome.ordered_keys.size(); ++i)
+      std::cout << (i == 0 ? "], \"ordered\": [{" : ", {")
+                << JsonBytes("key", outcome.ordered_keys[i]) << "}";
     std::cout << "]}\n";
     return;
   }
@@ -69,6 +83,7 @@ void Show(const Context& context, const Outcome& outcome) {
       std::cerr << "kvctl: no such key: " << Escape(key) << "\n";
     }
   }
+  for (const std::string& key : outcome.ordered_keys) std::cout << Escape(key) << "\n";
   if (!outcome.failed.empty())
     std::cerr << "kvctl: condition did not hold: " << outcome.failed << "\n";
 }
@@ -87,6 +102,9 @@ void AddTxnCommand(CLI::App& app, Context& context, int* exit_code) {
       "  put order/17 hammer\n"
       "  else                         # if a condition does not hold\n"
       "  get stock/hammer\n"
+      "With milliseconds: set-ttl KEY MS, extend-ttl KEY MS, incr KEY DELTA MS; also remove-ttl "
+      "KEY.\n"
+      "put-ordered PREFIX VALUE [MS] creates a unique key, which is printed after the commit.\n"
       "A JSON object or array needs no quotes: put user/1 {\"name\": \"bob\"}\n"
       "Decimal numbers are compared as numbers, other values byte by byte; = '1.10' compares "
       "bytes.\n"

@@ -31,7 +31,8 @@ KeyRange RangeToUndo(const Context& context, const UndoArgs& args) {
   KeyRange range{prefix, PrefixEnd(prefix)};
   if (!args.range.empty())
     range = {OrFail(context.Bytes(args.range[0])), OrFail(context.Bytes(args.range[1]))};
-  if (range.Empty()) OrFail(absl::InvalidArgumentError("--range: the start must be below the end"));
+  if (range.Empty() && range.start != range.end)
+    OrFail(absl::InvalidArgumentError("--range: the start must be below the end"));
   if (range == KeyRange() && !args.all)
     OrFail(
         absl::InvalidArgumentError("specify a prefix or --range; to revert all keys, use --all"));
@@ -77,6 +78,7 @@ void RunUndo(Context& context, const UndoArgs& args) {
     OrFail(absl::InvalidArgumentError(
         absl::StrCat("--until ", args.until, " must be after --to ", args.to)));
   }
+  if (options.range.Empty()) return ShowUndo(context, args, {});
   client::AnyStore stores = context.stores();
   std::unique_ptr<Bulk> bulk = OrFail(context.bulk());
   absl::Status supported = bulk->CheckSupported();

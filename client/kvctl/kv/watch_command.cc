@@ -10,6 +10,7 @@
 #include "client/kvctl/kv/change_files.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/tuple_text.h"
 #include "client/lib/connection/time_max.h"
 #include "proto/types/key_range.h"
 
@@ -51,11 +52,11 @@ struct WatchArgs {
   std::string prefix, start, end, only, value_matches;
   TimeArgument after;
   uint64_t limit = 0;
-  bool previous = false, keys_only = false, progress = false;
+  bool previous = false, keys_only = false, progress = false, tuples = false;
 };
 
-std::string JsonOf(const Change& change, bool keys_only) {
-  std::string line = absl::StrCat("{", JsonBytes("key", change.key),
+std::string JsonOf(const Change& change, bool keys_only, bool tuples = false) {
+  std::string line = absl::StrCat("{", KeyForJson(change.key, tuples),
                                   ", \"deleted\": ", change.deleted ? "true" : "false");
   if (!change.deleted && !keys_only) absl::StrAppend(&line, ", ", JsonBytes("value", change.value));
   if (change.previous && !keys_only)
@@ -64,8 +65,8 @@ std::string JsonOf(const Change& change, bool keys_only) {
   return line;
 }
 
-void ShowText(const Change& change, bool keys_only) {
-  std::cout << (change.deleted ? "delete\t" : "put\t") << Escape(change.key);
+void ShowText(const Change& change, bool keys_only, bool tuples) {
+  std::cout << (change.deleted ? "delete\t" : "put\t") << KeyForLine(change.key, tuples);
   if (!change.deleted && !keys_only) std::cout << "\t" << Escape(change.value);
   std::cout << "\n";
 }
@@ -87,9 +88,9 @@ void RunWatch(Context& context, const WatchArgs& args) {
        next = OrFail(watcher->Next(kPositionInterval))) {
     for (const Change& change : next.changes) {
       if (context.json()) {
-        std::cout << JsonOf(change, args.keys_only);
+        std::cout << JsonOf(change, args.keys_only, args.tuples);
       } else {
-        ShowText(change, args.keys_only);
+        ShowText(change, args.keys_only, args.tuples);
       }
       if (++shown == args.limit) return;
     }
@@ -236,6 +237,7 @@ void AddWatchCommand(CLI::App& app, Context& context) {
   command->add_flag("--previous", args->previous,
                     "With --output json, include each key's previous value");
   command->add_flag("--keys-only", args->keys_only, "Omit the values");
+  AddTuplesFlag(command, &args->tuples);
   command->add_flag("--progress", args->progress,
                     "Also print the timestamp up to which the output is complete; the first such "
                     "line shows that the watch has started");

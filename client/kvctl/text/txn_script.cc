@@ -46,17 +46,24 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
     std::string_view name;
     size_t least, most;  // words behind it
     std::string_view takes;
+    size_t ttl_word = 0;  // the position of its milliseconds; 0: it has none
   };
   constexpr Known kKnown[] = {{"put", 2, 2, "a key and a value"},
                               {"append", 2, 2, "a key and a string"},
-                              {"incr", 1, 2, "a key and an optional number"},
+                              {"incr", 1, 3, "a key and an optional number and TTL", 3},
+                              {"put-ordered", 2, 3, "a prefix, a value and an optional TTL", 3},
+                              {"set-ttl", 2, 2, "a key and milliseconds", 2},
+                              {"extend-ttl", 2, 2, "a key and milliseconds", 2},
+                              {"remove-ttl", 1, 1, "a key"},
                               {"delete", 1, 1, "a key"},
                               {"get", 1, 1, "a key"}};
   auto known = std::find_if(std::begin(kKnown), std::end(kKnown),
                             [&](const Known& k) { return k.name == words[0]; });
   if (known == std::end(kKnown)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "unknown statement: ", words[0], "; available: if, put, append, incr, delete, get, else"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("unknown statement: ", words[0],
+                     "; available: if, put, append, incr, delete, get, else, put-ordered, set-ttl, "
+                     "extend-ttl, remove-ttl"));
   }
   size_t given = words.size() - 1;
   if (given < known->least || given > known->most) {
@@ -65,8 +72,12 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
                      "; quote spaces, and write one statement per line"));
   }
   TxnOperation operation{words[0], words[1], given > 1 ? words[2] : ""};
-  if (words[0] == "incr" && given == 2 && !absl::SimpleAtoi(words[2], &operation.delta))
+  if (words[0] == "incr" && given >= 2 && !absl::SimpleAtoi(words[2], &operation.delta))
     return absl::InvalidArgumentError(absl::StrCat("incr: ", words[2], " is not an integer"));
+  if (size_t at = known->ttl_word;
+      at != 0 && at <= given && !absl::SimpleAtoi(words[at], &operation.ttl_ms))
+    return absl::InvalidArgumentError(
+        absl::StrCat(words[0], ": ", words[at], " is not a number of milliseconds"));
   return operation;
 }
 

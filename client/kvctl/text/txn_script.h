@@ -32,8 +32,9 @@ struct TxnCondition {
 struct TxnOperation {
   std::string name;
   std::string key;
-  std::string value;  // of put and append
-  int64_t delta = 1;  // of incr
+  std::string value;   // of put, put-ordered and append
+  int64_t delta = 1;   // of incr
+  int64_t ttl_ms = 0;  // of set-ttl, extend-ttl, incr and put-ordered
 };
 
 struct TxnScript {

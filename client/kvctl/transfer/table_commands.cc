@@ -4,6 +4,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
+#include "client/lib/collection/collection_keys.h"
 #include "client/lib/connection/caller.h"
 #include "client/tools/tables/type_scan.h"
 #include "client/tools/types/declarations.h"
@@ -112,6 +113,11 @@ void ListTables(Context& context, const std::string& argument) {
 std::string PrefixOfTable(Context& context, const std::string& name) {
   if (context.hex) return OrFail(context.Bytes(name));
   std::string in_sql = tables::PrefixOfSqlName(name).value_or(name);
+  if (collection::Keys keys(in_sql); in_sql.ends_with('/') && keys.CheckName().ok()) {
+    auto definition = OrFail(context.client())->Get(keys.definition());
+    if (!absl::IsPermissionDenied(definition.status()) && OrFail(std::move(definition)))
+      return keys.records().start;
+  }
   for (const std::string& prefix : {in_sql, name, name + "/"}) {
     auto table = tables::ReadDescriptor(OrFail(context.client()), prefix);
     if (!absl::IsPermissionDenied(table.status()) && OrFail(std::move(table))) return prefix;

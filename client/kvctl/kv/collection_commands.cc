@@ -1,0 +1,119 @@
+// collection show, create-index, drop-index, verify and repair.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/restore_checks.h"
+#include "client/lib/collection/definition.h"
+
+namespace kvd::kvctl {
+namespace {
+
+std::string JsonTextArray(const std::vector<std::string>& texts) {
+  auto quote = [](std::string* out, const std::string& text) { *out += JsonText(text); };
+  return absl::StrCat("[", absl::StrJoin(texts, ", ", quote), "]");
+}
+
+void ShowCollection(Context& context, const std::string& name) {
+  Client* client = OrFail(context.client());
+  const collection::Keys keys(name);
+  std::vector<std::vector<std::string>> rows = {{"index", "fields", "unique", "state", "entries"}};
+  std::vector<std::string> objects;
+  for (const auto& [index, info] : OrFail(Collection(client, name).Indexes())) {
+    uint64_t entries = OrFail(CountKeysIn(client, keys.EntriesOf(index)));
+    const char* state = collection::StateName(info.state);
+    rows.push_back({index, Escape(absl::StrJoin(info.options.fields, ", ")),
+                    info.options.unique ? "yes" : "no", state, std::to_string(entries)});
+    objects.push_back(absl::StrCat(
+        "{\"name\": ", JsonString(index), ", \"fields\": ", JsonTextArray(info.options.fields),
+        ", \"unique\": ", info.options.unique ? "true" : "false",
+        ", \"state\": ", JsonString(state), ", \"entries\": ", entries, "}"));
+  }
+  uint64_t records = OrFail(CountKeysIn(client, keys.records()));
+  if (context.json()) {
+    std::cout << "{\"records\": " << records << ", \"indexes\": [" << absl::StrJoin(objects, ", ")
+              << "]}\n";
+  } else {
+    std::cout << "records: " << records << "\n" << (objects.empty() ? "no indexes\n" : Table(rows));
+  }
+}
+
+// Returns the exit code.
+int VerifyCollection(const Context& context, const Collection& records, bool repair) {
+  CollectionReport report = OrFail(repair ? records.Repair() : records.Verify());
+  const uint64_t repairable = report.missing + report.stale;
+  if (context.json()) {
+    std::cout << "{\"records\": " << report.records << ", \"missing\": " << report.missing
+              << ", \"stale\": " << report.stale << ", \"invalid\": " << report.invalid
+              << ", \"findings\": " << JsonTextArray(report.findings) << "}\n";
+  } else {
+    for (const std::string& finding : report.findings) std::cout << finding << "\n";
+    std::cout << report.records << " records: " << report.missing << " missing entries, "
+              << report.stale << " stale entries, " << report.invalid << " invalid records\n";
+    if (repair && repairable > 0) std::cout << "repaired " << repairable << " entries\n";
+  }
+  return report.invalid == 0 && (repair || repairable == 0) ? 0 : kNotVerified;
+}
+
+}  // namespace
+
+CLI::App* AddCollectionCommand(CLI::App* group, Context& context, const char* name,
+                               const char* help,
+                               const std::function<void(const Collection&)>& run) {
+  auto argument = std::make_shared<std::string>();
+  CLI::App* command = group->add_subcommand(name, help);
+  command->add_option("name", *argument, "The collection")->required();
+  return command->callback([&context, argument, run] {
+    try {
+      run(Collection(OrFail(context.client()), OrFail(context.Bytes(*argument))));
+    } catch (Failure& failure) {
+      // A unique violation is a refusal in the current state.
+      if (absl::IsAlreadyExists(failure.status))
+        failure.exit_code = ExitCode(absl::FailedPreconditionError(""));
+      throw;
+    }
+  });
+}
+
+void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code) {
+  auto index = std::make_shared<std::string>();
+  auto options = std::make_shared<IndexOptions>();
+  CLI::App* group =
+      app.add_subcommand("collection", "Manage JSON records and their secondary indexes");
+  group->require_subcommand(1);
+  auto add = std::bind_front(AddCollectionCommand, group, std::ref(context));
+  add("show", "Show the indexes, and count the records",
+      [&context](const Collection& records) { ShowCollection(context, records.name()); });
+  AddRecordCommands(group, context);
+
+  CLI::App* create = add("create-index", "Build an index online, or continue an interrupted build",
+                         [&context, index, options](const Collection& records) {
+                           OrFail(records.CreateIndex(*index, *options));
+                           std::cout << (context.json() ? "{}\n" : "OK\n");
+                         });
+  create->add_option("index", *index, "The index's name")->required();
+  create->add_option("fields", options->fields, "1 to 8 paths, such as contact.email")
+      ->required()
+      ->type_name("FIELDS");
+  create->add_flag("--unique", options->unique,
+                   "Refuse records with equal values, except for null");
+
+  CLI::App* drop =
+      add("drop-index", "Delete an index", [&context, index](const Collection& records) {
+        if (!OrFail(records.DropIndex(*index)))
+          throw Failure{absl::NotFoundError("no such index: " + Escape(*index))};
+        std::cout << (context.json() ? "{}\n" : "OK\n");
+      });
+  drop->add_option("index", *index, "The index's name")->required();
+
+  add("verify", "Compare the indexes with the records; exit code 1 if they differ",
+      [&context, exit_code](const Collection& records) {
+        *exit_code = VerifyCollection(context, records, /*repair=*/false);
+      });
+  add("repair", "Correct the indexes; exit code 1 if invalid records remain",
+      [&context, exit_code](const Collection& records) {
+        *exit_code = VerifyCollection(context, records, /*repair=*/true);
+      });
+}
+
+}  // namespace kvd::kvctl
