@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace kvd::service {
 namespace {
 
@@ -10,20 +12,27 @@ namespace {
 constexpr size_t kWriteBytesMax = 1 << 20;
 // Without a pending read, a disconnect can only be detected by polling.
 constexpr std::chrono::seconds kHangUpPollInterval(1);
+// A client that awaits its response half-closes right after the request. A later FIN is probably a
+// disconnect, and is probed at once.
+constexpr std::chrono::milliseconds kPromptHalfClose(20);
+// Bounds the extension of the timeout for a body that has stopped arriving.
+constexpr std::chrono::seconds kBodyPauseMax(10);
 
 }  // namespace
 
 void HttpConnection::Advance() {
   if (closed()) return;
   if (output_.empty()) ProduceOutput();
-  if (input_ended_ && (output_.empty() || state_ == State::kRunning)) return Close();
+  if (input_ended_ && output_.empty() && state_ != State::kRunning) return Close();
+  if (half_closed_ && AwaitsTask() && !ProbeClient()) return Close();
   if (!output_.empty()) {
     Write();
-  } else if (!InputIsFull()) {
+  } else if (!input_ended_ && !InputIsFull()) {
     Read();  // while a task runs, this detects a disconnect
   }
   HttpClock::time_point at = Deadline();
   if (InputIsFull()) at = std::min(at, HttpClock::now() + kHangUpPollInterval);
+  if (probe_ && AwaitsTask()) at = std::min(at, probe_->due_at());
   socket_->SetTimer(at, [self = shared_from_this()] { self->OnTimer(); });
   context_->on_change(this);
 }
@@ -54,7 +63,9 @@ void HttpConnection::ParseRequest() {
   absl::StatusOr<Progress> progress = reader_.Parse();
   if (!progress.ok()) {
     framing_ = {};
-    Respond(context_->handler->Reject(progress.status()));
+    const std::optional<std::string>& path = reader_.oversized_path();
+    Respond(path ? context_->handler->RejectLargeBody(*path, progress.status())
+                 : context_->handler->Reject(progress.status()));
   } else if (*progress == Progress::kExpectsContinue) {
     output_ = "HTTP/1.1 100 Continue\r\n\r\n";
   } else if (*progress == Progress::kComplete) {
@@ -90,23 +101,56 @@ void HttpConnection::Dispatch(HttpRequest request) {
 
 void HttpConnection::Respond(const HttpResponse& response) {
   if (response.close) framing_.keep_alive = false;
-  output_ += FormatHttpHeader(response.code, response.content_type, response.body.size(), framing_,
-                              response.fields);
+  QueueHeader(FormatHttpHeader(response.code, response.content_type, response.body.size(), framing_,
+                               response.fields));
   if (!framing_.header_only) output_ += response.body;
   Enter(State::kResponded);
 }
 
 void HttpConnection::StartStream(int code, const std::string& content_type) {
-  output_ += FormatHttpHeader(code, content_type, std::nullopt, framing_);
+  QueueHeader(FormatHttpHeader(code, content_type, std::nullopt, framing_));
+  streaming_ = true;
 }
 
 void HttpConnection::WriteStream(std::string_view bytes) {
-  if (!bytes.empty()) output_ += FormatHttpChunk(bytes, framing_);
+  if (bytes.empty() || framing_.header_only) return;
+  output_ += FormatHttpChunk(bytes, framing_);
+  probe_.reset();
 }
 
 void HttpConnection::EndStream() {
   output_ += FormatHttpChunk("", framing_);
+  probe_.reset();
+  streaming_ = false;
   Enter(State::kResponded);
+}
+
+void HttpConnection::QueueHeader(const std::string& header) {
+  output_.append(header, probe_ ? probe_->header_bytes() : 0);
+  probe_.reset();
+}
+
+void HttpConnection::OnHalfClose() {
+  if (closed() || std::exchange(half_closed_, true)) return;
+  socket_->AwaitReset([self = shared_from_this()] { self->Close(); });
+  if (state_ == State::kRunning && HttpClock::now() > entered_at_ + kPromptHalfClose)
+    StartProbe(HttpClock::duration::zero());
+}
+
+void HttpConnection::StartProbe(HttpClock::duration delay) {
+  using Position = DisconnectProbe::Position;
+  const bool chunks = framing_.chunked && !framing_.header_only;
+  const Position in_body = chunks ? Position::kBeforeChunk : Position::kInUnframedBody;
+  probe_.emplace(streaming_ ? in_body : Position::kBeforeHeader, HttpClock::now() + delay);
+}
+
+bool HttpConnection::ProbeClient() {
+  if (!probe_) StartProbe(DisconnectProbe::kDelay);
+  if (HttpClock::now() < probe_->due_at()) return true;
+  progress_at_ = HttpClock::now();
+  std::optional<std::string_view> bytes = probe_->Next(progress_at_);
+  if (bytes) output_ = *bytes;
+  return bytes.has_value();
 }
 
 void HttpConnection::Read() {
@@ -114,6 +158,7 @@ void HttpConnection::Read() {
   socket_->Read([this, self = shared_from_this()](size_t bytes) {
     reading_ = false;
     input_ended_ = bytes == 0;
+    if (input_ended_) OnHalfClose();
     if (state_ == State::kReading) progress_at_ = HttpClock::now();
     if (state_ != State::kLingering) reader_.Append({socket_->received(), bytes});
     Advance();
@@ -138,8 +183,15 @@ void HttpConnection::Write() {
 
 void HttpConnection::OnTimer() {
   if (closed()) return;
-  bool awaits_task = state_ == State::kRunning && output_.empty();
-  if (awaits_task ? socket_->HasHungUp() : HttpClock::now() >= Deadline()) return Close();
+  if (AwaitsTask()) {
+    if (socket_->HasHungUp()) OnHalfClose();
+  } else if (HttpClock::now() >= Deadline()) {
+    if (state_ != State::kReading || !output_.empty() || !reader_.body_bytes()) return Close();
+    framing_ = {};
+    Respond({408, kHttpTextType,
+             absl::StrCat("The request body stalled, or was slower than ",
+                          kHttpBodyBytesPerSecondMin, " bytes per second.\n")});
+  }
   Advance();
 }
 
@@ -152,8 +204,9 @@ HttpClock::time_point HttpConnection::Deadline() const {
   }
   if (state_ == State::kRunning) return task_->deadline();
   if (state_ == State::kLingering) return entered_at_ + limits.linger_timeout;
-  return entered_at_ +
-         (first_request_ ? limits.first_request_timeout : limits.next_request_timeout);
+  auto timeout = first_request_ ? limits.first_request_timeout : limits.next_request_timeout;
+  std::chrono::seconds extension(reader_.body_bytes().value_or(0) / kHttpBodyBytesPerSecondMin);
+  return std::min(entered_at_ + extension, progress_at_ + kBodyPauseMax) + timeout;
 }
 
 bool HttpConnection::InputIsFull() const {

@@ -4,8 +4,10 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
+#include "server/http/disconnect_probe.h"
 #include "server/http/http_handler.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_loop.h"
@@ -61,6 +63,12 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void ProduceOutput();
   void ParseRequest();
   void Dispatch(HttpRequest request);
+  void QueueHeader(const std::string& header);
+  void OnHalfClose();
+  void StartProbe(HttpClock::duration delay);
+  // Queues a probe if one is due. Returns false if the client counts as gone.
+  bool ProbeClient();
+  bool AwaitsTask() const { return state_ == State::kRunning && output_.empty(); }
   void Read();
   void Write();
   void OnTimer();
@@ -79,9 +87,12 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   bool first_request_ = true;
   bool reading_ = false;
   bool writing_ = false;
+  bool half_closed_ = false;  // the client sends no more, but some input may be unread
   bool input_ended_ = false;
-  std::string output_;     // grows only while no write is in progress
-  size_t sent_bytes_ = 0;  // of `output_`
+  bool streaming_ = false;                // between StartStream and EndStream
+  std::optional<DisconnectProbe> probe_;  // while half-closed, until the task's next output
+  std::string output_;                    // grows only while no write is in progress
+  size_t sent_bytes_ = 0;                 // of `output_`
   HttpFraming framing_;
   std::unique_ptr<HttpTask> task_;
 };

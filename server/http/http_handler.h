@@ -34,7 +34,7 @@ class HttpTask {
   // Writes the output that is ready, if any. Called after a wake-up, at the deadline and after a
   // write, but only once the socket has accepted all earlier output. May be called spuriously.
   virtual void Resume(HttpWriter* writer) = 0;
-  // From this time on, Resume must complete the response.
+  // From this time on, Resume must complete the response or move the deadline.
   virtual HttpClock::time_point deadline() const { return HttpClock::time_point::max(); }
 };
 
@@ -49,6 +49,10 @@ class HttpHandler {
   // The response to a request that is malformed (INVALID_ARGUMENT) or too large
   // (RESOURCE_EXHAUSTED).
   virtual HttpResponse Reject(const absl::Status& error) = 0;
+  // Replaces Reject if the body exceeds its limit.
+  virtual HttpResponse RejectLargeBody(const std::string& /*path*/, const absl::Status& error) {
+    return Reject(error);
+  }
 };
 
 }  // namespace kvd::service

@@ -10,6 +10,8 @@ namespace kvd::service {
 
 // The request line and header fields of one request.
 inline constexpr size_t kHttpHeaderBytesMax = 16 << 10;
+// A request's timeout is extended for as long as its body arrives at this average rate.
+inline constexpr size_t kHttpBodyBytesPerSecondMin = 16 << 10;
 
 struct HttpLimits {
   using Timeout = std::chrono::milliseconds;

@@ -52,6 +52,12 @@ void LimitUnsentBytes(int fd) {
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kBytes, sizeof kBytes);
 }
 
+// Otherwise the second small write of a response waits 40 ms for the client's delayed ACK.
+void DisableNagle(int fd) {
+  constexpr int kOn = 1;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &kOn, sizeof kOn);
+}
+
 std::optional<std::string> CertifiedName(const SSL* ssl) {
   const X509* certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) return std::nullopt;
@@ -100,6 +106,12 @@ class AsioSocket final : public HttpSocket {
     timer_.expires_at(at);
     timer_.async_wait([fire = std::move(fire)](ErrorCode error) {
       if (!error) fire();
+    });
+  }
+
+  void AwaitReset(std::function<void()> done) override {
+    socket_.async_wait(TcpSocket::wait_error, [done = std::move(done)](ErrorCode error) {
+      if (!error) done();
     });
   }
 
@@ -199,6 +211,7 @@ class AsioLoop final : public HttpLoop {
   std::unique_ptr<HttpSocket> Adopt(int fd, const PortSecurity* security) override {
     EnableKeepalive(fd);
     LimitUnsentBytes(fd);
+    DisableNagle(fd);
     TcpSocket socket(context_);
     if (!AssignDescriptor(&socket, fd)) return nullptr;
     return std::make_unique<AsioSocket>(std::move(socket), security->tls.get());

@@ -47,9 +47,10 @@ std::string FormatHttpHeader(int code, const std::string& content_type,
   namespace http = boost::beast::http;
   http::response<http::empty_body> response;
   response.result(code);
-  response.set(http::field::content_type, content_type);
+  const bool has_content = code != 204 && code != 304;  // RFC 9110, 8.6
+  if (has_content) response.set(http::field::content_type, content_type);
   for (const auto& [name, value] : fields) response.set(name, value);
-  if (body_bytes) response.content_length(*body_bytes);
+  if (body_bytes && has_content) response.content_length(*body_bytes);
   if (!body_bytes) response.chunked(framing.chunked);
   response.keep_alive(framing.keep_alive);
   std::ostringstream text;

@@ -26,10 +26,12 @@ class HttpSocket {
   virtual void EndSending(std::function<void()> done) = 0;
   // Replaces the previous timer, which may still fire if it has already expired.
   virtual void SetTimer(std::chrono::steady_clock::time_point at, std::function<void()> fire) = 0;
+  // Calls `done` once the connection is reset or has failed, even after the end of the input.
+  virtual void AwaitReset(std::function<void()> done) = 0;
   // Aborts all operations and the timer.
   virtual void Close() = 0;
 
-  // Whether the client has closed its end, even if some of its input is unread.
+  // Whether the client has closed its sending side, even if some of its input is unread.
   virtual bool HasHungUp() = 0;
   virtual HttpPeer Peer() = 0;
 };

@@ -102,8 +102,9 @@ absl::Status HttpRequestReader::Feed() {
   input_.erase(0, used);
   if (!error || error == Error::need_more || error == Error::need_buffer) return absl::OkStatus();
   if (error == Error::header_limit) return TooLarge("header", kHttpHeaderBytesMax);
-  if (error == Error::body_limit) return TooLarge("body", body_bytes_max_.value_or(0));
-  return Malformed(error.message());
+  if (error != Error::body_limit) return Malformed(error.message());
+  oversized_path_ = PathOf(parser.get().target());
+  return TooLarge("body", body_bytes_max_.value_or(0));
 }
 
 bool HttpRequestReader::complete() const {
@@ -131,6 +132,11 @@ HttpRequest HttpRequestReader::Take() {
                                 std::string(field.value()));
   }
   return request;
+}
+
+std::optional<size_t> HttpRequestReader::body_bytes() const {
+  if (!message_->parser.is_header_done()) return std::nullopt;
+  return message_->body.size();
 }
 
 size_t HttpRequestReader::buffered_bytes() const {

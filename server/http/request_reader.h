@@ -32,6 +32,10 @@ class HttpRequestReader {
   HttpRequest Take();
 
   size_t unparsed_bytes() const { return input_.size(); }
+  // The size of the body so far. Unset while the header is incomplete.
+  std::optional<size_t> body_bytes() const;
+  // The request's path, if Parse has failed because the body is too large.
+  const std::optional<std::string>& oversized_path() const { return oversized_path_; }
   // An estimate of the memory that the incomplete request uses.
   size_t buffered_bytes() const;
 
@@ -43,6 +47,7 @@ class HttpRequestReader {
 
   const std::optional<size_t> body_bytes_max_;
   std::string input_;
+  std::optional<std::string> oversized_path_;
   std::unique_ptr<Message> message_;
 };
 

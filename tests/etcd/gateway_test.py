@@ -163,6 +163,16 @@ class Plain(unittest.TestCase):
                       f"{self.kvd.url}/v3/kv/range")
         self.assertEqual(json.loads(upgrade)["count"], "1")
 
+    def test_a_half_closed_connection_gets_its_response(self):
+        for line, body, expected in (("POST /v3/kv/put", json.dumps(KEY), '"revision"'),
+                                     ("POST /v3/lease/keepalive", '{"ID": 1}', '"result"'),
+                                     ("GET /health", "", '"true"'), ("GET /metrics", "", "kvd_")):
+            with socket.create_connection(("127.0.0.1", self.kvd.port), 60) as connection:
+                connection.sendall(
+                    f"{line} HTTP/1.1\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+                connection.shutdown(socket.SHUT_WR)
+                self.assertRegex(connection.makefile().read(), f"(?s)^HTTP/1.1 200 OK.*{expected}")
+
     def test_limits(self):
         for sent, answer in [
                 (b"hello\r\n\r\n", "400 .*not a valid HTTP request"),

@@ -2,6 +2,7 @@
 #include "server/http/http_server.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -96,7 +97,8 @@ class TestHandler : public HttpHandler {
  public:
   struct Shared {
     std::string part = "part";
-    std::atomic<int> parts = 0;  // left to write; negative ends the stream
+    std::atomic<int> parts = 0;      // left to write; negative ends the stream
+    std::atomic<bool> held = false;  // delays the header
     std::promise<Wake> wake;
     std::promise<void> destroyed;
   };
@@ -123,6 +125,7 @@ class TestHandler : public HttpHandler {
     explicit Stream(Shared* shared) : shared(shared) {}
     ~Stream() override { shared->destroyed.set_value(); }
     void Resume(HttpWriter* writer) override {
+      if (shared->held) return;
       if (!std::exchange(started, true)) writer->StartStream(200, "text/plain");
       if (shared->parts < 0) return writer->EndStream();
       if (shared->parts == 0) return;
@@ -189,6 +192,11 @@ class HttpServerTest : public testing::Test {
     for (ssize_t size; (size = recv(fd, buffer, sizeof buffer, 0)) > 0;)
       all.append(buffer, static_cast<size_t>(size));
     close(fd);
+    return all;
+  }
+  static std::string ReadThrough(int fd, std::string_view end) {
+    std::string all;
+    for (char byte; !all.ends_with(end) && recv(fd, &byte, 1, 0) == 1;) all += byte;
     return all;
   }
   std::string Ask(const std::string& text) const { return ReadAll(Connect(text)); }
@@ -271,9 +279,71 @@ TEST_F(HttpServerTest, AStreamContinuesAfterAWakeUp) {
 TEST_F(HttpServerTest, ADisconnectCancelsTheTaskEvenBehindUnreadInput) {
   ServeTasks();
   int fd = Connect("GET /stream HTTP/1.1\r\n\r\n" + std::string(3 * kHttpHeaderBytesMax, 'x'));
-  shutdown(fd, SHUT_WR);
-  EXPECT_TRUE(StreamIsDestroyed());
+  ReadThrough(fd, "\r\n\r\n");  // closing a socket with unread input would reset it
   close(fd);
+  EXPECT_TRUE(StreamIsDestroyed());
+}
+
+TEST_F(HttpServerTest, ADisconnectCancelsATaskThatHasSentNothing) {
+  ServeTasks();
+  shared_.held = true;
+  close(Connect("GET /stream HTTP/1.1\r\n\r\n"));
+  EXPECT_TRUE(StreamIsDestroyed());
+}
+
+TEST_F(HttpServerTest, AHalfClosedConnectionGetsAllResponses) {
+  ServeTasks();
+  int fd = Connect("GET /late HTTP/1.1\r\n\r\nGET /late HTTP/1.1\r\n\r\nGET /incomplete");
+  shutdown(fd, SHUT_WR);
+  EXPECT_THAT(ReadAll(fd), testing::MatchesRegex("HTTP/1.1 200.*lateHTTP/1.1 200.*late"));
+}
+
+TEST_F(HttpServerTest, ProbesLeaveTheResponseValid) {
+  ServeTasks();
+  shared_.held = true;
+  int fd = Connect("GET /stream HTTP/1.1\r\n\r\n");
+  shutdown(fd, SHUT_WR);
+  HttpHandler::Wake wake = shared_.wake.get_future().get();
+  std::string response = ReadThrough(fd, "H");
+  shared_.held = false;
+  wake();
+  response += ReadThrough(fd, "\r\n\r\n0");
+  shared_.parts = 1;
+  wake();
+  response += ReadThrough(fd, "part\r\n");
+  EXPECT_THAT(response, testing::MatchesRegex("HTTP/1.1 200 OK.*\r\n\r\n0+4\r\npart\r\n"));
+  close(fd);
+  EXPECT_TRUE(StreamIsDestroyed());
+}
+
+TEST(DisconnectProbe, EndsEvenIfNoResetArrives) {
+  auto run = [](DisconnectProbe::Position position) {
+    DisconnectProbe probe(position, {});
+    std::string sent;
+    while (auto bytes = probe.Next(probe.due_at())) sent += *bytes;
+    return absl::StrCat(sent, " ", probe.due_at().time_since_epoch() / std::chrono::seconds(1));
+  };
+  EXPECT_EQ(run(DisconnectProbe::Position::kBeforeHeader), "HTTP/1 63");
+  EXPECT_EQ(run(DisconnectProbe::Position::kBeforeChunk), "000000 63");
+  EXPECT_EQ(run(DisconnectProbe::Position::kInUnframedBody), " 7");
+}
+
+TEST_F(HttpServerTest, SmallWritesDoNotWaitForAnAck) {
+  auto sockets = ListenOn(absl::StrCat("127.0.0.1:", port_)).value();
+  server_ = HttpServer::Start("http", {}, {}).value();
+  server_->Serve(std::make_unique<TestHandler>(&shared_));
+  int client = Connect("GET /stream HTTP/1.1\r\n\r\n");
+  pollfd listener = {sockets[0], POLLIN, 0};
+  ASSERT_EQ(poll(&listener, 1, 60'000), 1);
+  int accepted = accept4(listener.fd, nullptr, nullptr, SOCK_NONBLOCK);
+  server_->Take(accepted);
+  shared_.wake.get_future().wait();
+  int no_delay = 0;
+  socklen_t size = sizeof no_delay;
+  EXPECT_EQ(getsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &no_delay, &size), 0);
+  EXPECT_EQ(no_delay, 1);
+  close(client);
+  close(listener.fd);
 }
 
 TEST_F(HttpServerTest, AClientThatDoesNotReadPausesItsStreamAndIsDisconnected) {
