@@ -179,9 +179,13 @@ kvd_folder(monitor/history DEPS kvd_proto kvd_proto_foundation_runtime)
 # The Monitor service, and the recording of the load history.
 kvd_folder(monitor DEPS kvd_server_cluster_quotas kvd_server_grpc kvd_server_monitor_history)
 
+# Translates the HTTP requests of /kv into calls of the public API. No I/O.
+kvd_folder(console/kv DEPS kvd_proto kvd_proto_types kvd_server_http PRIVATE_DEPS kvd_proto_foundation_units)
+
 # The web console, and the public API as JSON on HTTP/1.1.
 include(console/bundle.cmake)
-kvd_folder(console DEPS kvd_proto_network_grpc kvd_server_grpc_auth kvd_server_http PRIVATE_DEPS kvd_console_assets)
+kvd_folder(console DEPS kvd_proto_network_grpc kvd_server_grpc_auth kvd_server_console_kv
+  PRIVATE_DEPS kvd_console_assets)
 
 # Validates the requests of etcd's API, and estimates their cost.
 kvd_folder(etcd/requests DEPS kvd_server_request_protocol)

@@ -6,6 +6,9 @@
 #include "proto/types/error.h"
 #include "server/console/api_task.h"
 #include "server/console/assets.h"
+#include "server/console/kv/routes.h"
+#include "server/console/kv/url.h"
+#include "server/console/kv_task.h"
 #include "server/console/query_check.h"
 #include "server/console/request_guard.h"
 
@@ -26,6 +29,11 @@ HttpResponse AssetResponse(const char* content_type, std::string_view body) {
            {"Cross-Origin-Resource-Policy", "same-origin"},
            {"X-Content-Type-Options", "nosniff"},
            {"Cache-Control", "no-cache"}}};
+}
+
+absl::Status ReadOnlyError(const std::string& action) {
+  return absl::PermissionDeniedError(action +
+                                     " is refused: this store runs with --console read-only");
 }
 
 }  // namespace
@@ -54,6 +62,7 @@ ConsoleHandler::Result ConsoleHandler::Handle(const service::HttpRequest& reques
   constexpr std::string_view kApi = "/api/v1/";
   const std::string& path = request.path;
   if (path.starts_with(kApi)) return StartCall(path.substr(kApi.size()), request, wake);
+  if (IsKvPath(path)) return StartExchange(request, wake);
   if (path == "/") {
     return AssetResponse("text/html",
                          absl::StrReplaceAll(std::string(FindAsset("index.html")),
@@ -88,15 +97,46 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
   if (!message.ok()) return ErrorResponse(message.status());
   if (absl::Status valid = CheckQuery(request.query, **message); !valid.ok())
     return ErrorResponse(valid);
-  if (read_only_ && HasEffect(**message))
-    return ErrorResponse(absl::PermissionDeniedError(
-        route + " is refused: this store runs with --console read-only"));
+  if (read_only_ && HasEffect(**message)) return ErrorResponse(ReadOnlyError(route));
+  return std::make_unique<ApiTask>(*method, CallAs(*peer, owner, *method, **message, wake),
+                                   *std::move(open));
+}
+
+ConsoleHandler::Result ConsoleHandler::StartExchange(const service::HttpRequest& request,
+                                                     const Wake& wake) {
+  absl::StatusOr<service::Peer> peer = AdmitKvRequest(request);
+  if (!peer.ok()) return KvErrorResponse({peer.status()});
+  std::string owner = OwnerOf(*peer);
+  auto open = open_calls_.Open(owner, /*stream=*/false);
+  if (!open.ok()) return KvErrorResponse({open.status()});
+  KvRoute route = RouteKvRequest(request);
+  if (const auto* failure = std::get_if<KvFailure>(&route)) return KvErrorResponse(*failure);
+  if (read_only_ && request.method != "GET" && request.method != "HEAD")
+    return KvErrorResponse({ReadOnlyError(request.method)});
+  auto start = [this, caller = *std::move(peer), owner, wake](
+                   Method method, const google::protobuf::Message& message) {
+    return CallAs(caller, owner, method, message, wake);
+  };
+  return std::make_unique<KvTask>(std::get<KvExchangePtr>(std::move(route)), std::move(start),
+                                  *std::move(open));
+}
+
+std::shared_ptr<LocalCall> ConsoleHandler::CallAs(const service::Peer& peer,
+                                                  const std::string& owner, Method method,
+                                                  const google::protobuf::Message& request,
+                                                  const Wake& wake) {
   auto call = std::make_shared<LocalCall>(loop_, wake);
-  if (!(*method)->server_streaming()) call->TakeTurns(response_turns_, owner);
-  call->Start(channel_,
-              absl::StrCat("/", (*method)->service()->full_name(), "/", (*method)->name()), *peer,
-              (*message)->SerializeAsString());
-  return std::make_unique<ApiTask>(*method, std::move(call), *std::move(open));
+  if (!method->server_streaming()) call->TakeTurns(response_turns_, owner);
+  call->Start(channel_, absl::StrCat("/", method->service()->full_name(), "/", method->name()),
+              peer, request.SerializeAsString());
+  return call;
+}
+
+HttpResponse ConsoleHandler::RejectLargeBody(const std::string& path, const absl::Status& error) {
+  if (!IsKvPath(path)) return Reject(error);
+  const std::string message =
+      absl::StrCat("value is over ", kRequestBytesMax, " bytes, the limit is ", kValueBytesMax);
+  return KvErrorResponse({absl::InvalidArgumentError(message), 413});
 }
 
 }  // namespace kvd::console

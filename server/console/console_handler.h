@@ -8,6 +8,8 @@
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/admission/open_calls.h"
 #include "server/admission/response_turns.h"
+#include "server/console/api_json.h"
+#include "server/console/local_call.h"
 #include "server/grpc/auth/gate.h"
 #include "server/http/http_pages.h"
 
@@ -28,9 +30,15 @@ class ConsoleHandler final : public service::HttpHandler {
 
   Result Handle(const service::HttpRequest& request, const Wake& wake) override;
   service::HttpResponse Reject(const absl::Status& error) override { return pages_.Reject(error); }
+  service::HttpResponse RejectLargeBody(const std::string& path,
+                                        const absl::Status& error) override;
 
  private:
   Result StartCall(const std::string& route, const service::HttpRequest& request, const Wake& wake);
+  Result StartExchange(const service::HttpRequest& request, const Wake& wake);
+  std::shared_ptr<LocalCall> CallAs(const service::Peer& peer, const std::string& owner,
+                                    Method method, const google::protobuf::Message& request,
+                                    const Wake& wake);
 
   // The user, or the host without authentication.
   std::string OwnerOf(service::Peer peer) const;

@@ -60,6 +60,14 @@ absl::StatusOr<service::Peer> AdmitRequest(const service::HttpRequest& request) 
   return peer;
 }
 
+absl::StatusOr<service::Peer> AdmitKvRequest(const service::HttpRequest& request) {
+  // "none" means that the user has entered the URL.
+  const std::string site = request.Field("sec-fetch-site").value_or("none");
+  if (site == "none" || site == "same-origin") return AdmitRequest(request);
+  return absl::PermissionDeniedError(absl::StrCat(
+      "requests from other web pages are not allowed, and Sec-Fetch-Site is ", Printable(site)));
+}
+
 bool HasEffect(const google::protobuf::Message& request) {
   const acl::Need need = acl::NeedOf(request);
   return need.changes || need.has_effect;

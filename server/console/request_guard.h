@@ -14,6 +14,9 @@ namespace kvd::console {
 // beyond loopback without TLS.
 absl::StatusOr<service::Peer> AdmitRequest(const service::HttpRequest& request);
 
+// As AdmitRequest, for paths that accept GET, with which browsers send no Origin.
+absl::StatusOr<service::Peer> AdmitKvRequest(const service::HttpRequest& request);
+
 // Whether a read-only console must refuse the request.
 bool HasEffect(const google::protobuf::Message& request);
 

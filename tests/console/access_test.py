@@ -1,5 +1,6 @@
 """The console and its API with TLS and users."""
 import json
+import socket
 
 import pytest
 
@@ -75,6 +76,49 @@ def test_the_audit_log_names_the_http_client(cluster, app):
         line, = until(lambda: [line for line in (cluster.home / "1.audit").read_text().splitlines()
                                if f"{user}/audited" in line])
         assert json.loads(line)["user"] == user and "127.0.0.1:" in line
+
+
+@pytest.mark.parametrize("line", [
+    "GET {}/raw", "HEAD {}/raw", "GET {}/raw?ttl", "PUT {}/raw", "PATCH {}/raw?ttl=1h",
+    "DELETE {}/raw", "GET {}/?prefix", "GET {}/?prefix&count", "POST {}/log/",
+    "DELETE {}/log/?prefix"])
+def test_raw_keys_need_the_same_permissions(cluster, app, line):
+    app.kv("PUT", "app/raw")
+    anonymous = Api(cluster).kv(*line.format("app").split())
+    assert anonymous.status == 401 and anonymous.headers["WWW-Authenticate"].startswith("Bearer")
+    assert app.kv(*line.format("secret").split()).status == 403
+    assert app.kv(*line.format("app").split()).status in (200, 201, 204)
+
+
+def test_a_raw_write_is_forwarded_and_audited(cluster):
+    for store in (1, 2, 3):
+        assert Api(cluster, store, "admin").kv("PUT", f"through/{store}").status == 204
+        log = cluster.home / f"{store}.audit"
+        until(lambda: any(f"through/{store}" in line and json.loads(line)["user"] == "admin"
+                          for line in log.read_text().splitlines()))
+
+
+def test_a_user_with_a_rate_limit_and_no_read_permission_deletes_a_prefix(cluster):
+    cluster.ctl("role", "grant", "inbox", "write", "inbox/")
+    cluster.ctl("user", "add", "sender", "--roles", "inbox", "--requests-per-second", 1)
+    cluster.issue("--users", "sender")
+    api = Api(cluster, user="sender")
+
+    def reply_with(status, *request):
+        return until(lambda: (reply := api.kv(*request)).status == status and reply)
+    reply_with(204, "PUT", "inbox/k")
+    assert int(reply_with(429, "PUT", "inbox/k").headers["Retry-After"]) >= 1
+    assert reply_with(200, "DELETE", "inbox/?prefix").json()["deleted"] is None
+    cluster.ctl("get", "inbox/k", code=1)
+
+
+def test_a_half_closed_tls_connection_gets_its_response(cluster):
+    api = Api(cluster, user="admin")
+    with api.tls.wrap_socket(socket.create_connection(("127.0.0.1", api.port), 60),
+                             server_hostname="127.0.0.1") as connection:
+        connection.sendall(b"PUT /kv/half HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        socket.socket.shutdown(connection, socket.SHUT_WR)  # SSLSocket's method would end TLS
+        assert connection.makefile("rb").readline() == b"HTTP/1.1 204 No Content\r\n"
 
 
 def test_anonymous_tls_reaches_no_data_beyond_loopback():

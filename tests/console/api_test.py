@@ -50,6 +50,7 @@ def test_a_mistake_is_named(cluster, method, body, status, message):
 def test_foreign_requests_are_refused_but_get_metrics(cluster, headers):
     api = Api(cluster, headers=headers)
     assert api.post("Kv/Put", key=b64("foreign"))[0] == 403
+    assert api.kv("PUT", "foreign", "v").status == api.kv("GET", "ready").status == 403
     cluster.ctl("get", "foreign", code=1)
     with api.open("/metrics") as response:
         assert response.status == 200 and response.will_close
@@ -87,8 +88,12 @@ def test_a_store_stops_with_open_streams_and_obeys_the_flag():
             assert "--console read-only" in api.post(method)[1]["message"]
         assert api.post("Kv/Lease", action="KEEP_ALIVE", lease_ids=[1])[0] == 403
         until(lambda: api.post("Kv/Get", key=b64("k0"))[1].get("found"))
+        for request in ("PUT k0", "PATCH k0?ttl=1", "DELETE k0", "DELETE k/?prefix", "POST k/"):
+            assert "--console read-only" in api.kv(*request.split()).json()["message"]
+        assert api.kv("HEAD", "k0").status == 200
         cluster.stop(1)
         cluster.start(1, "--console", "off")
-        for path, status in (("/", 404), ("/api/v1/Kv/Scan", 404), ("/metrics", 200)):
+        for path, status in (("/", 404), ("/api/v1/Kv/Scan", 404), ("/kv/k/", 404),
+                             ("/metrics", 200)):
             with api.open(path, "") as response:
                 assert response.status == status

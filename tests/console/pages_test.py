@@ -275,6 +275,27 @@ def test_more_windows_than_connections_stay_live(page, db):
     page.switch_to.window(first)
 
 
+def test_tuple_keys_are_decoded_and_link_to_their_bytes(page, db):
+    shown = {
+        # Packed by fdb-tuple 1.0.0 from npm.
+        "02c3a92200ff3c623e00152a12feff141d090100000000000000000bf6feffffffffffffffff":
+            rf'("é\"\x00<b>", 42, -256, 0, {2**64}, {-2**64})',
+        "27000500ff052600000100ffff6100": r'(true, null, (null, (false)), b"\x00\xffa")',
+        "214007ffffffffffff21c00000000000000021be7ad7f29abcaf4821000fffffffffffff20bdcccccd":
+            "(-1.5, 2.0, 1e-07, -inf, float(0.1))",
+        "30000102030405060708090a0b0c0d0e0f": "(uuid(00010203-0405-0607-0809-0a0b0c0d0e0f))",
+        "33000102030405060708090a0b": "(versionstamp(000102030405060708090a0b))",
+        # A prefix without a separator, and keys that are not tuples.
+        "c3a91501": "é(1)", "26": "&", "0261": r"\x02a", "1500": r"\x15\x00",
+        "02ff00": r"\x02\xff\x00", "05" * 4000: r"\x05" * 4000}
+    for packed in shown:
+        db.put(b"tuples/" + bytes.fromhex(packed), f"value of {packed[:8]}")
+    page.visit("keys", prefix="tuples/")
+    page.wait(lambda: page.texts("td a") == [f"tuples/{shown[key]}" for key in sorted(shown)])
+    page.press("tuples/é(1)")
+    page.shows("Key as a tuple", "tuples/é(1)", "value of c3a91501")
+
+
 def test_another_web_page_cannot_write(page, db):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0),
                                          http.server.BaseHTTPRequestHandler) as other:
@@ -284,8 +305,30 @@ def test_another_web_page_cannot_write(page, db):
             "return fetch(arguments[0], {method: 'POST', mode: 'no-cors', body: arguments[1]})"
             ".then(response => response.type)",
             f"{page.url}/api/v1/Kv/Put", f'{{"key": "{b64("forged")}"}}') == "opaque"
+        db.put("script.js", "window.ran = true")
+        assert page.execute_script(
+            "return new Promise(done => document.head.append(Object.assign("
+            "document.createElement('script'), {src: arguments[0], onload: done, onerror: done})))"
+            ".then(event => event.type)", f"{page.url}/kv/script.js") == "error"
+        page.execute_script("return fetch(arguments[0], {method: 'POST', mode: 'no-cors'})"
+                            ".catch(() => null)", f"{page.url}/kv/forged/")
         other.shutdown()
-    assert db.get("forged") is None
+    assert list(db.scan(prefix="forged")) == []
+    page.get_log("browser")  # has the refusals
+
+
+def test_a_stored_page_can_be_fetched_but_is_not_rendered(page):
+    page.visit("")
+    assert page.execute_script(
+        "return fetch('/kv/page.html', {method: 'PUT', body: arguments[0],"
+        " headers: {'Content-Type': 'text/html'}})"
+        ".then(() => fetch('/kv/page.html')).then(response => response.text())", MARKUP) == MARKUP
+    page.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "deny"})
+    for target in ("page.html", "page.html?prefix"):
+        page.get(f"{page.url}/kv/{target}")
+        assert page.texts("#injected") == []
+    assert page.execute_script("return window.origin") == "null"
+    page.get_log("browser")  # has the refusals
 
 
 def test_lost_stores_appear_and_the_history_survives(page, cluster):
