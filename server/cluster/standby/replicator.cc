@@ -29,6 +29,15 @@ absl::Status CheckOffer(const internal::v1::StandbyOffer& offer, const StandbyRe
                                 TimeText(Timestamp(record.discarded_upto())));
 }
 
+bool MayBeginRound(const internal::v1::StandbyOffer& offer, const StandbyRecord& record) {
+  if (HidesVersions(record.role()) || (record.has_round() && !offer.history_lost())) return false;
+  // The time of a read-only primary stands still, so the snapshot gets the failed round's
+  // timestamp.
+  const bool repeats = record.has_round() && !record.round().snapshot() &&
+                       offer.timestamp() == record.round().timestamp();
+  return repeats || offer.timestamp() > std::max(record.written_upto(), record.discarded_upto());
+}
+
 void BeginRound(const ClusterFacts& facts, const internal::v1::StandbyOffer& offer,
                 StandbyRecord* record) {
   // The tasks of an abandoned round must not write during its successor.
@@ -250,9 +259,7 @@ absl::Status Replicator::TakeOffer(const internal::v1::OfferRequest& request,
   // An offer for an earlier state may have missed that the history is lost.
   const bool current = request.round() == record->round().timestamp() &&
                        request.replicated() == SourcePosition(*record).timestamp();
-  if (current && offer.timestamp() > std::max(record->written_upto(), record->discarded_upto()) &&
-      !HidesVersions(record->role()) && (!record->has_round() || offer.history_lost()))
-    BeginRound(facts, offer, record);
+  if (current && MayBeginRound(offer, *record)) BeginRound(facts, offer, record);
   return absl::OkStatus();
 }
 
