@@ -14,6 +14,8 @@ bool StoreCopies::Admit(StoreId store, uint64_t count_at_start, uint64_t life, M
     }
     return false;
   }
+  // After a pause of this process, the last messages of an ended one arrive arbitrarily late.
+  if (!runs) known.refused_at = now;
   known.life = life;
   known.heard_at = now;
   known.log_count = std::max(known.log_count, count_at_start);

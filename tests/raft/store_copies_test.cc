@@ -71,6 +71,15 @@ TEST_F(StoreCopiesTest, OfTwoThatRunAtOnceTheLaterOneIsTold) {
   EXPECT_EQ(copies_.RunsBeside(kStore, kFirst), 0);
 }
 
+TEST_F(StoreCopiesTest, MessagesThatAPauseHasDelayedAreNoSecondProcess) {
+  ASSERT_TRUE(Admit(100, kFirst));
+  EXPECT_FALSE(Admit(100, kSecond));
+  Pass(std::chrono::seconds(10));
+  ASSERT_TRUE(Admit(100, kFirst));
+  ASSERT_TRUE(Admit(100, kFirst));
+  EXPECT_EQ(copies_.RunsBeside(kStore, kSecond), 0);
+}
+
 TEST_F(StoreCopiesTest, LateMessagesOfAProcessThatHasEndedAreNoSecondOne) {
   ASSERT_TRUE(Admit(100, kFirst));
   EXPECT_FALSE(Admit(100, kSecond));
