@@ -46,6 +46,8 @@ class Store : public v1::Jobs::Service {
   std::vector<std::string> rows[2];  // of each partition: keys
   grpc::Status rows_end;             // of the first partition
 
+  std::atomic<int> refused_watches = 0;
+
   std::vector<uint64_t> nonces() {
     MutexLock lock(&mutex_);
     return nonces_;
@@ -67,6 +69,7 @@ class Store : public v1::Jobs::Service {
 
   grpc::Status WatchJob(grpc::ServerContext* context, const v1::GetJobRequest* request,
                         grpc::ServerWriter<v1::GetJobResponse>* out) override {
+    if (refused_watches-- > 0) return kGoesAway;
     v1::GetJobResponse told;
     told.mutable_job()->set_job_id(request->job_id());
     told.mutable_job()->set_state(v1::JobStatus::RUNNING);
@@ -224,6 +227,15 @@ TEST(Jobs, AWaitHasAnEnd) {
   store.falls_silent = true;
   auto last = Connect({store.address()})->Wait(7, milliseconds(300));
   EXPECT_EQ(last.status(), absl::DeadlineExceededError("job 7 has not finished yet"));
+}
+
+// The client pauses for 100 ms after each refusal.
+TEST(Jobs, AWaitOutlastsTheDeadlineOfACall) {
+  Store store;
+  store.refused_watches = 35;
+  auto last = Connect({store.address()}, std::chrono::seconds(3))->Wait(7, std::chrono::minutes(1));
+  ASSERT_TRUE(last.ok()) << last.status();
+  EXPECT_EQ(last->state, JobState::kDone);
 }
 
 TEST(Jobs, RowsComeOnceWhoeverGivesThem) {

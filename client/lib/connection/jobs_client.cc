@@ -47,6 +47,8 @@ absl::StatusOr<v1::JobStatus> JobsClient::Watch(
     std::unique_ptr<MessageStream<v1::GetJobResponse>> stream;
     status = OpenStream(&stores_, std::min(end, stores_.Deadline()),
                         &v1::Jobs::Stub::PrepareAsyncWatchJob, request, &stream, &told);
+    // The job outlives an outage, so the caller's deadline applies instead of a call's.
+    if (IsPassing(status) && end != Time::max() && steady_clock::now() < end) continue;
     if (!status.ok()) return status;
     do {
       if (!seen(told.job()) || IsOver(told.job().state())) return told.job();

@@ -18,6 +18,7 @@ constexpr std::chrono::minutes kPatience(3);
 
 std::unique_ptr<Jobs> ConnectJobs(const MiniCluster& cluster) {
   ClientOptions options;
+  options.deadline = std::chrono::seconds(30);
   options.addresses.clear();
   for (int n = 1; n <= cluster.size(); ++n) options.addresses.push_back(cluster.Address(n));
   auto jobs = Jobs::Connect(options);
