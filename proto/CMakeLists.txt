@@ -112,7 +112,7 @@ kvd_folder(foundation/cli DEPS CLI11::CLI11)
 kvd_folder(types DEPS kvd_proto_foundation_names absl::time PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 
 # The operations of the Kv service, and the fields that their requests and responses share.
-kvd_folder(items DEPS kvd_proto PRIVATE_DEPS kvd_proto_types)
+kvd_folder(items DEPS kvd_proto kvd_proto_types)
 
 # The interface through which the requests of clients and stores reach a store.
 kvd_folder(network DEPS kvd_proto kvd_proto_foundation_runtime)

@@ -11,9 +11,9 @@
 #include "grpc/reflection/v1alpha/reflection.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/items/seal.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
-#include "proto/types/seal.h"
 #include "tests/cluster/harness/mini_cluster.h"
 
 namespace kvd {
