@@ -11,9 +11,9 @@ namespace kvd::shard {
 namespace {
 
 // The workers of a queue must claim its items before they can delete them. A claim may come with
-// the records of its lease and a count of attempts.
+// the records of its lease, a count of attempts and the deletion of its waiter.
 bool IsQueueClaim(const Command& command) {
-  constexpr size_t kClaimOperationsMax = 4, kClaimBytesMax = 256;
+  constexpr size_t kClaimOperationsMax = 5, kClaimBytesMax = 256;
   const std::vector<Operation>& all = command.operations;
   return all.size() <= kClaimOperationsMax && command.otherwise.empty() &&
          std::ranges::any_of(
@@ -24,7 +24,7 @@ bool IsQueueClaim(const Command& command) {
 
 // A failed or delayed item moves to a new key, and workers take no other item until it has moved.
 bool MovesQueueItem(const Command& command) {
-  constexpr size_t kMoveOperationsMax = 8;
+  constexpr size_t kMoveOperationsMax = 12;
   bool removes = false;
   for (const Operation& op : command.operations) {
     std::string_view stem(op.key.data(),
