@@ -32,6 +32,7 @@ namespace kvd {
 //  18  storage quotas, range grants, the permission monitor, compaction rules of keyspaces
 //  19  the totals of quotas, paused schedules, defects of chains, restores by the stores
 //  20  standby clusters
+//  21  changes of TTLs, increments with a TTL, ordered puts
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -52,7 +53,8 @@ inline constexpr uint32_t kJobSharesClusterVersion = 17;
 inline constexpr uint32_t kQuotaClusterVersion = 18;
 inline constexpr uint32_t kClusterVersion19 = 19;
 inline constexpr uint32_t kStandbyClusterVersion = 20;
-inline constexpr uint32_t kProgramClusterVersion = 20;
+inline constexpr uint32_t kClusterVersion21 = 21;
+inline constexpr uint32_t kProgramClusterVersion = 21;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -47,8 +47,10 @@ void Add(const v1::PutRequest& request, Need* need) { AddAttached(request.lease_
 // The answer to an increment tells the value.
 void Add(const RepeatedPtrField<v1::BatchOperation>& operations, Need* need) {
   for (const v1::BatchOperation& operation : operations) {
-    AddKey(Right::kWrite, operation.key(), need);
-    if (operation.has_increment()) AddKey(Right::kRead, operation.key(), need);
+    const Use::Shape shape = operation.has_ordered_put() ? Use::Shape::kPrefix : Use::Shape::kKey;
+    need->uses.push_back({Right::kWrite, shape, operation.key()});
+    if (operation.has_increment() || operation.has_expiring_increment())
+      AddKey(Right::kRead, operation.key(), need);
     AddAttached(operation.put().lease_id(), need);
   }
   std::sort(need->leases.begin(), need->leases.end());
@@ -62,6 +64,12 @@ void Add(const v1::GetRequest& request, Need* need) {
 void Add(const v1::MultiGetRequest& request, Need* need) {
   for (const std::string& key : request.keys()) AddKey(Right::kRead, key, need);
   if (!request.turn_key().empty()) AddKey(Right::kRead, request.turn_key(), need);
+}
+
+// The prefix replaces the range, which may be open.
+void Add(const v1::ScanRequest& request, Need* need) {
+  if (!request.prefix().empty())
+    need->uses = {{Right::kRead, Use::Shape::kPrefix, request.prefix()}};
 }
 
 void Add(const v1::IncrementRequest& request, Need* need) {

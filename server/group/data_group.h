@@ -126,8 +126,7 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   bool CanLease() const { return state_.cluster_version >= 5; }
   // Whether all stores delete the record of a lease's owner with the lease.
   bool CanRecordLeaseOwners() const { return state_.cluster_version >= kClusterVersion8; }
-  // Whether all stores support Operation::keeps_lifetime.
-  bool KeepsLifetimes() const { return state_.cluster_version >= kClusterVersion8; }
+  uint32_t cluster_version() const { return state_.cluster_version; }
 
   // raft::StateMachine
   ReplicaId replica() const override { return state_.meta.replica; }

@@ -10,14 +10,15 @@ constexpr size_t kBatchedEntryBytesMax = 64 << 10;
 constexpr size_t kBatchedWriteBytesMax = 8 << 10;
 // No write of an entry is answered before all have read, and each value may have the largest size.
 constexpr size_t kBatchedReadsMax = 16;
-// The appends of an entry also write their values again, in one turn of the loop.
+// Appends and changes of TTLs also write their values again, in one turn of the loop.
 constexpr size_t kReadsPerAppend = 8;
 
 size_t KeysRead(const Command& command) {
   auto reads = [](const std::vector<Operation>& operations) {
     size_t count = 0;
     for (const Operation& op : operations) {
-      if (op.reads()) count += op.type == Operation::Type::kAppend ? kReadsPerAppend : 1;
+      const bool rewrites = op.type == Operation::Type::kAppend || op.changes_ttl();
+      if (op.reads()) count += rewrites ? kReadsPerAppend : 1;
     }
     return count;
   };

@@ -92,6 +92,7 @@ void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback d
     if (token_only && out.has_get()) {
       out.mutable_get()->clear_found();
       out.mutable_get()->clear_version();
+      out.mutable_get()->clear_ttl_ms();
     }
     done(std::move(out));
   });

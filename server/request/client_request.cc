@@ -3,12 +3,17 @@
 #include "server/request/etcd/etcd_primary.h"
 #include "server/request/lease/attach.h"
 #include "server/request/protocol/client_keys.h"
+#include "server/request/protocol/client_ranges.h"
+#include "server/request/protocol/ordered_puts.h"
 
 namespace kvd::service {
 
-absl::Status RewriteClientRequest(RequestItem* item, std::function<void(ResponseItem)>* done) {
-  // First, because attaching a lease adds keys that a client may not name.
-  absl::Status status = KeepToClientsKeys(item);
+absl::Status RewriteClientRequest(Loop* loop, RequestItem* item,
+                                  std::function<void(ResponseItem)>* done) {
+  absl::Status status = NormalizeRanges(item);
+  // Before attaching a lease, which adds keys that a client may not name.
+  if (status.ok()) status = KeepToClientsKeys(item);
+  if (status.ok()) status = PlaceOrderedPuts(loop, item, done);
   if (status.ok()) status = LeadWithEtcdKey(item, done);
   if (status.ok()) status = lease::Attach(item, done);
   return status;

@@ -10,6 +10,7 @@
 #include "server/group/state/transaction_codec.h"
 #include "server/request/atomic_deletion.h"
 #include "server/request/client_request.h"
+#include "server/request/protocol/client_ranges.h"
 #include "server/request/protocol/request_keys.h"
 #include "server/request/protocol/request_options.h"
 
@@ -129,8 +130,9 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
   if (!status.ok()) return Refuse(item, Route(), status, done);
   if (item.has_locate()) return Locate(item, done);
   if (!HeaderOf(item)->forwarded()) {
-    status = RewriteClientRequest(&item, &done);
+    status = RewriteClientRequest(loop_, &item, &done);
     if (!status.ok()) return Refuse(item, Route(), status, done);
+    if (HasEqualBounds(item.delete_range().range())) return DeleteNothing(item, done);
     if (item.delete_range().atomic()) return DeleteAtomically(loop_, this, item, std::move(done));
   }
   std::shared_ptr<Pieces> pieces;
@@ -148,6 +150,14 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
   request->done = std::move(done);
   request->pieces = std::move(pieces);
   request->pieces != nullptr ? AwaitDisk(request, RouteOf(*request)) : Dispatch(request);
+}
+
+void Dispatcher::DeleteNothing(const RequestItem& item, const ItemCallback& done) const {
+  ResponseItem out;
+  out.set_id(item.id());
+  out.mutable_delete_range()->set_atomic(item.delete_range().atomic());
+  FillHeader(MutableHeaderOf(&out), Route(), Timestamp());
+  done(std::move(out));
 }
 
 void Dispatcher::Locate(const RequestItem& item, const ItemCallback& done) {
@@ -275,8 +285,8 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
   auto command = ToCommand(&request->item);
   if (!command.ok()) return Refuse(request->item, route, command.status(), request->done);
   // The steps of a write over several groups follow their coordinator's choice.
-  if (command->kind == shard::CommandKind::kWrite && !route.here->KeepsLifetimes()) {
-    absl::Status known = WithoutLifetimes(&*command);
+  if (command->kind == shard::CommandKind::kWrite) {
+    absl::Status known = FitToClusterVersion(route.here->cluster_version(), &*command);
     if (!known.ok()) return Refuse(request->item, route, known, request->done);
   }
   if (command->kind == shard::CommandKind::kTransaction &&

@@ -246,6 +246,7 @@ class Dispatcher {
   bool AnswerAtOnce(const RequestItem& item, ResponseItem* out, std::shared_ptr<Pieces>* pieces);
   bool AnswerFrom(const Route& route, const RequestItem& item, ResponseItem* out,
                   std::shared_ptr<Pieces>* pieces);
+  void DeleteNothing(const RequestItem& item, const ItemCallback& done) const;
   // What this store knows of the map.
   void Locate(const RequestItem& item, const ItemCallback& done);
   absl::Status ReadAny(const RequestItem& item, const Route& route, Timestamp at,

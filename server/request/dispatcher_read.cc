@@ -8,6 +8,7 @@
 #include "proto/types/history_error.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/timestamp_text.h"
+#include "server/group/apply/version_lifetime.h"
 #include "server/request/dispatcher.h"
 #include "server/request/etcd/answer_query.h"
 #include "server/request/protocol/request_keys.h"
@@ -249,7 +250,16 @@ absl::Status Dispatcher::ReadGet(const RequestItem& item, const Route& route, Ti
   response->set_read_timestamp(at.value());
   if (!found->has_value()) return absl::OkStatus();
   response->set_found(true);
-  ToVersion((*found)->timestamp, (*found)->version, false, response->mutable_version());
+  ToVersion((*found)->timestamp, (*found)->version, item.get().without_value(),
+            response->mutable_version());
+  if (!item.get().without_value()) return absl::OkStatus();
+  response->mutable_version()->clear_crc32c();
+  if (const Timestamp expiry = (*found)->version.expiry) {
+    const uint64_t wall_ms = loop_->WallMillis();
+    const uint64_t clock_ms = route.here->handlers().expiry.ExpiringMillis().value_or(wall_ms);
+    response->set_ttl_ms(std::max<uint64_t>(
+        shard::RemainingMillis(expiry, clock_ms, TimestampFromMillis(wall_ms)), 1));
+  }
   return absl::OkStatus();
 }
 

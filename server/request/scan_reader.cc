@@ -5,6 +5,7 @@
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
+#include "proto/types/page_token.h"
 
 namespace kvd::service {
 namespace {
@@ -63,6 +64,7 @@ void ScanReader::ReadAt(Timestamp at) {
 }
 
 void ScanReader::GoOn(const v1::ScanResponse& page, v1::ScanRequest* request) {
+  request->clear_page_token();
   if (request->reverse()) {
     request->mutable_range()->set_end(page.resume_key());
   } else {
@@ -127,6 +129,8 @@ void ScanReader::OnAnswer(ResponseItem answer) {
     request_.set_limit(enough ? 0 : request_.limit() - page.count());
     if (enough) page.set_done(true);
   }
+  if (enough && !page.rows().empty())
+    page.set_next_page_token(PageTokenAfter(page.rows().rbegin()->key(), request_.reverse()));
   page.set_count(rows_);
   GoOn(page, &request_);
   ReadAt(Timestamp(page.read_timestamp()));

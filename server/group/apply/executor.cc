@@ -12,6 +12,8 @@
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
+#include "server/group/apply/version_lifetime.h"
+#include "server/group/state/ordered_key.h"
 #include "server/group/state/transaction_codec.h"
 #include "server/storage/mvcc/cached_get.h"
 
@@ -84,6 +86,9 @@ absl::Status Executor::FailureStatus(WriteFailure failure, const std::string& ke
       return absl::OutOfRangeError(absl::StrCat("the value of key ", Printable(key),
                                                 " would exceed the limit of ", kValueBytesMax,
                                                 " bytes"));
+    case WriteFailure::kTtlTooLong:
+      return absl::OutOfRangeError(absl::StrCat(
+          "the TTL of key ", Printable(key), " would exceed the limit of ", kTtlMillisMax, " ms"));
   }
   return absl::InternalError("unknown outcome");
 }
@@ -131,8 +136,23 @@ absl::Status Executor::CheckTransactions(const Command& command) const {
   return status;
 }
 
+absl::Status Executor::CheckOrderedPut(const Command& command, const Operation& op) const {
+  const KeyRange keys = OrderedKeysFrom(op.key, command.timestamp);
+  if (meta_->transactions.HasRangeLocksIn(keys)) return LockedError(keys.start);
+  if (meta_->shards.ServesRange(keys)) return absl::OkStatus();
+  return BusyError(
+      absl::StrCat("an ordered put needs all keys from ", Printable(keys.start), " to ",
+                   Printable(keys.end), " in one group: move or merge their shards"),
+      50);
+}
+
 absl::Status Executor::CheckLocks(const Command& command) const {
   absl::Status status = CheckTransactions(command);
+  for (const auto* operations : {&command.operations, &command.otherwise}) {
+    for (const Operation& op : *operations) {
+      if (op.ordered && status.ok()) status = CheckOrderedPut(command, op);
+    }
+  }
   if (!status.ok() || !meta_->outputs.locks()) return status;
   auto note = [&status](std::string_view key, const OutputRecord* lock) {
     if (lock == nullptr) return;
@@ -145,7 +165,10 @@ absl::Status Executor::CheckLocks(const Command& command) const {
   };
   for (const Condition& c : command.conditions) note(c.key, meta_->outputs.LockOn(c.range()));
   for (const auto* operations : {&command.operations, &command.otherwise}) {
-    for (const Operation& op : *operations) note(op.key, meta_->outputs.LockOn(op.key));
+    for (const Operation& op : *operations) {
+      note(op.key, op.ordered ? meta_->outputs.LockOn(OrderedKeysFrom(op.key, command.timestamp))
+                              : meta_->outputs.LockOn(op.key));
+    }
   }
   if (command.kind == CommandKind::kDeleteRange)
     note(command.range.start, meta_->outputs.LockOn(meta_->shards.ServedStart(command.range)));
@@ -202,13 +225,14 @@ absl::StatusOr<CommandResult> Executor::ResultOf(const Command& command,
     result.version = primary.timestamp;
   for (const Operation& op : outcome.otherwise ? command.otherwise : command.operations) {
     OperationResult item;
+    if (op.ordered && result.status.ok()) result.version = primary.timestamp;
     auto left = reader_.At(op.key, primary.timestamp);
     if (!left.ok()) return left.status();
     if (left->has_value() && (*left)->version.kind != VersionKind::kOutcome) {
       const auto& version = (*left)->version;
       result.version = primary.timestamp;
-      item.existed = version.kind == VersionKind::kTombstone;
-      item.length = version.value.size();
+      item.existed = version.kind == VersionKind::kTombstone || op.changes_ttl();
+      if (!op.changes_ttl()) item.length = version.value.size();
       if (op.type == Operation::Type::kIncrement) {
         item.counter = ParseInteger(version.value).value_or(0);
       }
@@ -298,15 +322,28 @@ Timestamp Executor::ExpiryFor(const Command& command, uint64_t ttl_ms, Timestamp
   return ExpiryAt(std::max(command.expiring_ms, meta_->expiring.millis) + ttl_ms);
 }
 
+WriteFailure Executor::PlanTtl(const Command& command, const Operation& op, Timestamp timestamp,
+                               Planned* plan) const {
+  uint64_t ttl_ms = op.ttl_ms;
+  if (op.type == Operation::Type::kExtendTtl) {
+    if (!plan->expiry) return WriteFailure::kNone;
+    ttl_ms += RemainingMillis(plan->expiry, std::max(command.expiring_ms, meta_->expiring.millis),
+                              timestamp);
+    if (ttl_ms > kTtlMillisMax) return WriteFailure::kTtlTooLong;
+  }
+  plan->expiry = ExpiryFor(command, ttl_ms, timestamp);
+  return WriteFailure::kNone;
+}
+
 absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operation& op,
                                             Timestamp timestamp, std::vector<Planned>* planned,
                                             OperationResult* result) const {
   Planned plan;
-  plan.key = op.key;
+  plan.key = op.ordered ? CompleteOrderedKey(op.key, timestamp) : op.key;
   bool put = op.type == Operation::Type::kPut;
   if (put) {
     plan.given = &op.value;
-    plan.crc32c = op.crc32c;
+    plan.crc32c = op.ordered ? ValueChecksum(plan.key, op.value) : op.crc32c;
   }
   if (!op.reads()) {
     plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
@@ -317,15 +354,18 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
   auto found = Get(op.key, timestamp);
   if (!found.ok()) return found.status();
   bool exists = found->has_value();
-  if (op.type == Operation::Type::kDelete) {
+  if (op.type == Operation::Type::kDelete || op.changes_ttl()) {
     result->existed = exists;
     if (!exists) return WriteFailure::kNone;
+  }
+  if (op.type == Operation::Type::kDelete) {
     plan.kind = VersionKind::kTombstone;
     planned->push_back(std::move(plan));
     return WriteFailure::kNone;
   }
   plan.amends = true;
   if (exists) plan.expiry = (*found)->version.expiry;
+  if (!exists && op.is_expiring_increment()) plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
   if (exists && op.keeps_lifetime) {
     plan.put_at = PutTimestampOf(**found);
     plan.leased = (*found)->version.leased;
@@ -335,6 +375,10 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
     return WriteFailure::kNone;
   }
   if (exists) plan.value = (*found)->version.value;
+  if (op.changes_ttl()) {
+    plan.crc32c = (*found)->version.crc32c;
+    return PlanTtl(command, op, timestamp, &planned->emplace_back(std::move(plan)));
+  }
   if (op.type == Operation::Type::kAppend) {
     if (plan.value.size() + op.value.size() > kValueBytesMax) return WriteFailure::kTooLarge;
     plan.value += op.value;

@@ -108,6 +108,8 @@ class Executor {
   // that one may have been applied.
   absl::Status CheckLocks(const Command& command) const;
   absl::Status CheckTransactions(const Command& command) const;
+  // The group must serve all keys that an ordered put may get, and none of them may be locked.
+  absl::Status CheckOrderedPut(const Command& command, const Operation& op) const;
   // The result of an earlier attempt, if there was one; a refusal if that can't be told.
   absl::StatusOr<std::optional<CommandResult>> FindDuplicate(const Command& command);
   absl::StatusOr<CommandResult> ResultOf(const Command& command,
@@ -127,6 +129,9 @@ class Executor {
   absl::StatusOr<WriteFailure> Plan(const Command& command, const Operation& op,
                                     Timestamp timestamp, std::vector<Planned>* planned,
                                     OperationResult* result) const;
+  // Gives `plan`, which has the key's current value and expiry, the effect of a TTL operation.
+  WriteFailure PlanTtl(const Command& command, const Operation& op, Timestamp timestamp,
+                       Planned* plan) const;
   // All operations of a list, or none of them if one fails.
   absl::StatusOr<BranchVote> PlanAll(const Command& command,
                                      const std::vector<Operation>& operations, Timestamp timestamp,

@@ -1,11 +1,11 @@
 // Steps of a write whose keys several groups own.
-#include <algorithm>
-
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/attempt.h"
 #include "proto/types/error.h"
 #include "server/group/apply/executor.h"
+#include "server/group/state/ordered_key.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::shard {
@@ -51,11 +51,12 @@ absl::StatusOr<CommandResult> Executor::Prepare(const Command& command, Timestam
     auto planned_vote = PlanAll(command, operations, timestamp, &planned);
     if (!planned_vote.ok()) return planned_vote.status();
     *branch = *std::move(planned_vote);
-    for (const Operation& op : operations) writes->push_back({op.key, ""});
-    for (Planned& p : planned) {
-      auto write = std::find_if(writes->begin(), writes->end(),
-                                [&](const auto& w) { return w.key == p.key; });
-      write->version = storage::Encode(VersionOf(&p, command.writer));
+    // The plans are in the order of their operations, but some operations have none.
+    auto next = planned.begin();
+    for (const Operation& op : operations) {
+      writes->push_back({op.key, "", op.ordered});
+      if (next != planned.end() && (op.ordered || next->key == op.key))
+        writes->back().version = storage::Encode(VersionOf(&*next++, command.writer));
     }
     return absl::OkStatus();
   };
@@ -156,7 +157,9 @@ bool Executor::Resolve(const TransactionStep& step) {
       if (write.version.empty()) continue;
       auto version = storage::DecodeVersion(write.version);
       KVD_CHECK(version.has_value());
-      PutVersion(write.key, step.at, *version);
+      const std::string key = write.ordered ? CompleteOrderedKey(write.key, step.at) : write.key;
+      if (write.ordered) version->crc32c = ValueChecksum(key, version->value);
+      PutVersion(key, step.at, *version);
     }
   }
   meta_->transactions.Remove(step.run);

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
+#include "server/group/state/ordered_key.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::shard {
@@ -61,7 +62,8 @@ absl::StatusOr<CommandResult> TransactionHandler::Resolve(const TransactionStep&
   replica_.applied_times.NoteLate(step.at);
   if (part != replica_.meta.transactions.parts().end()) {
     for (const auto* writes : {&part->second.operations, &part->second.otherwise}) {
-      for (const PreparedPart::Write& write : *writes) replica_.touched.Add(write.key);
+      for (const PreparedPart::Write& write : *writes)
+        replica_.touched.Add(write.ordered ? CompleteOrderedKey(write.key, step.at) : write.key);
     }
   }
   return replica_.RunExecutor(entry, [&](Executor& executor) {

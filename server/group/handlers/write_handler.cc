@@ -16,7 +16,7 @@ bool WriteHandler::Reads(const Command& command) const {
   if (!command.conditions.empty() || command.operations.empty() || replica_.meta.etcd.open())
     return true;
   for (const Operation& op : command.operations) {
-    if (op.reads()) return true;
+    if (op.reads() || op.ordered) return true;
   }
   return command.writer && !replica_.writers.IsNew(command.writer, command.token);
 }

@@ -7,6 +7,7 @@
 
 #include "proto/foundation/encoding/crc32c.h"
 #include "server/group/state/command.h"
+#include "server/group/state/ordered_key.h"
 
 namespace kvd::shard {
 
@@ -17,16 +18,22 @@ class TouchedKeys {
   void Add(const Command& command) {
     if (command.kind == CommandKind::kClockAdvance) return;
     if (!ForEachKey(command, [this](std::string_view key) { Add(key); })) any_ = true;
+    for (const auto* operations : {&command.operations, &command.otherwise}) {
+      for (const Operation& op : *operations) placeholders_ = placeholders_ || op.ordered;
+    }
   }
   bool MayHaveKeyOf(const Command& command) const {
     if (any_) return true;
     bool has = false;
     for (const Condition& condition : command.conditions) has = has || condition.on_range();
-    auto test = [&](std::string_view key) { has = has || places_.test(PlaceOf(key)); };
+    auto test = [&](std::string_view key) {
+      has = has || places_.test(PlaceOf(key)) ||
+            (placeholders_ && places_.test(PlaceOf(PlaceholderOf(key))));
+    };
     return !ForEachKey(command, test) || has;
   }
   void Clear() {
-    any_ = false;
+    any_ = placeholders_ = false;
     places_.reset();
   }
 
@@ -49,6 +56,7 @@ class TouchedKeys {
   }
 
   bool any_ = false;
+  bool placeholders_ = false;  // some keys stand for the keys of ordered puts
   std::bitset<kPlaces> places_;
 };
 

@@ -11,6 +11,7 @@
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/types/error.h"
+#include "server/group/state/ordered_key.h"
 #include "server/group/state/output_codec.h"
 #include "server/group/state/shard_codec.h"
 #include "server/group/state/transaction_codec.h"
@@ -22,6 +23,8 @@ constexpr uint8_t kFormat = 1;
 constexpr uint8_t kFormatWithExpiring = 2;
 constexpr uint8_t kFormatBatched = 3;
 // Flags beside an operation's type.
+constexpr uint8_t kExpiringIncrement = 0x10;
+constexpr uint8_t kOrderedPut = 0x20;
 constexpr uint8_t kKeepsLifetime = 0x40;
 constexpr uint8_t kLeased = 0x80;
 
@@ -35,7 +38,8 @@ void EncodeOperations(Writer& w, const std::vector<Operation>& operations) {
   for (const Operation& op : operations) {
     w.Byte(static_cast<uint8_t>(static_cast<uint8_t>(op.type) |
                                 (op.keeps_lifetime ? kKeepsLifetime : 0) |
-                                (op.leased ? kLeased : 0)));
+                                (op.leased ? kLeased : 0) | (op.ordered ? kOrderedPut : 0) |
+                                (op.is_expiring_increment() ? kExpiringIncrement : 0)));
     w.Bytes(op.key);
     switch (op.type) {
       case Operation::Type::kPut:
@@ -45,7 +49,12 @@ void EncodeOperations(Writer& w, const std::vector<Operation>& operations) {
         break;
       case Operation::Type::kAppend: w.Bytes(op.value); break;
       case Operation::Type::kDelete: break;
-      case Operation::Type::kIncrement: w.SignedVarint(op.delta); break;
+      case Operation::Type::kIncrement:
+        w.SignedVarint(op.delta);
+        if (op.is_expiring_increment()) w.Varint(op.ttl_ms);
+        break;
+      case Operation::Type::kSetTtl:
+      case Operation::Type::kExtendTtl: w.Varint(op.ttl_ms); break;
     }
   }
 }
@@ -59,7 +68,9 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
     uint8_t type = r.Byte();
     op.keeps_lifetime = (type & kKeepsLifetime) != 0;
     op.leased = (type & kLeased) != 0;
-    op.type = static_cast<Operation::Type>(type & ~(kKeepsLifetime | kLeased));
+    op.ordered = (type & kOrderedPut) != 0;
+    const bool expiring = (type & kExpiringIncrement) != 0;
+    op.type = static_cast<Operation::Type>(type & (kExpiringIncrement - 1));
     op.key = r.Bytes();
     op.value.clear();
     op.crc32c = 0;
@@ -73,9 +84,16 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
         break;
       case Operation::Type::kAppend: op.value = r.Bytes(); break;
       case Operation::Type::kDelete: break;
-      case Operation::Type::kIncrement: op.delta = r.SignedVarint(); break;
+      case Operation::Type::kIncrement:
+        op.delta = r.SignedVarint();
+        if (expiring) op.ttl_ms = r.Varint();
+        break;
+      case Operation::Type::kSetTtl:
+      case Operation::Type::kExtendTtl: op.ttl_ms = r.Varint(); break;
       default: return false;
     }
+    if (expiring != op.is_expiring_increment()) return false;
+    if (op.ordered && (op.reads() || !IsOrderedPlaceholder(op.key))) return false;
   }
   return r.ok();
 }

@@ -11,7 +11,7 @@
 //                            [listing: from cluster version 8]]
 //   listing = timestamp (8 B) end (bytes) count (varint) { key (bytes) }
 //   type of an operation = 1 B: Operation::Type; from cluster version 8 on, bit 6 keeps_lifetime,
-//                          bit 7 leased
+//                          bit 7 leased; from 21 on, bit 5 ordered, bit 4 an increment's TTL
 //   fields of kVerify = the verification's id (8 B big-endian)
 //   fields of kMachine = what the machine is told, to the end
 //   fields of kShard = shard_codec.h
@@ -86,18 +86,29 @@ struct Condition {
 };
 
 struct Operation {
-  enum class Type : uint8_t { kPut = 1, kAppend = 2, kDelete = 3, kIncrement = 4 };
+  enum class Type : uint8_t {
+    kPut = 1,
+    kAppend = 2,
+    kDelete = 3,
+    kIncrement = 4,
+    // From cluster version 21.
+    kSetTtl = 5,
+    kExtendTtl = 6,
+  };
   Type type = Type::kPut;
   std::string key;
   std::string value;    // kPut, kAppend
   uint32_t crc32c = 0;  // kPut: of key, then value
-  uint64_t ttl_ms = 0;  // kPut
+  uint64_t ttl_ms = 0;  // kPut, kSetTtl, kIncrement of a missing key: 0 is none. kExtendTtl
   int64_t delta = 0;    // kIncrement
   // The new version keeps the key's TTL and lease. Without it kAppend and kIncrement keep the TTL
   // and a lease of etcd's API, but not one of kvd's. From cluster version 8 on.
   bool keeps_lifetime = false;
-  bool leased = false;  // kPut: the write attaches a lease. From cluster version 8 on
+  bool leased = false;   // kPut: the write attaches a lease. From cluster version 8 on
+  bool ordered = false;  // kPut: the key is a placeholder (ordered_key.h)
 
+  bool changes_ttl() const { return type == Type::kSetTtl || type == Type::kExtendTtl; }
+  bool is_expiring_increment() const { return type == Type::kIncrement && ttl_ms != 0; }
   // Whether its effect depends on the key's current version.
   bool reads() const { return type != Type::kPut || keeps_lifetime; }
 };

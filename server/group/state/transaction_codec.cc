@@ -1,5 +1,9 @@
 #include "server/group/state/transaction_codec.h"
 
+#include <algorithm>
+
+#include "server/group/state/ordered_key.h"
+
 namespace kvd::shard {
 namespace {
 
@@ -38,7 +42,7 @@ bool DecodeBranch(Reader& r, BranchVote* branch) {
   branch->failed_key = r.Bytes();
   branch->writes = r.Byte() != 0;
   branch->items = DecodeResults(r);
-  return r.ok() && failure <= static_cast<uint8_t>(WriteFailure::kTooLarge);
+  return r.ok() && failure <= static_cast<uint8_t>(WriteFailure::kTtlTooLong);
 }
 
 void EncodeVote(Writer& w, const TransactionVote& vote) {
@@ -73,6 +77,14 @@ std::vector<PreparedPart::Write> DecodeWrites(Reader& r) {
     write.version = r.Bytes();
   }
   return writes;
+}
+
+bool DecodeOrdered(Reader& r, std::vector<PreparedPart::Write>* writes) {
+  for (PreparedPart::Write& write : *writes) {
+    write.ordered = r.Byte() != 0;
+    if (write.ordered && !IsOrderedPlaceholder(write.key)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -193,12 +205,19 @@ std::string Encode(const PreparedPart& part) {
   EncodeKeys(w, part.reads);
   EncodeWrites(w, part.operations);
   EncodeWrites(w, part.otherwise);
+  const bool ordered = std::ranges::any_of(part.operations, &PreparedPart::Write::ordered) ||
+                       std::ranges::any_of(part.otherwise, &PreparedPart::Write::ordered);
   // From cluster version 4 on.
-  if (part.ranges.empty()) return out;
+  if (part.ranges.empty() && !ordered) return out;
   w.Varint(part.ranges.size());
   for (const KeyRange& range : part.ranges) {
     w.Bytes(range.start);
     w.Bytes(range.end);
+  }
+  // From cluster version 21.
+  if (!ordered) return out;
+  for (const auto* writes : {&part.operations, &part.otherwise}) {
+    for (const PreparedPart::Write& write : *writes) w.Byte(write.ordered ? 1 : 0);
   }
   return out;
 }
@@ -217,6 +236,8 @@ std::optional<PreparedPart> DecodePreparedPart(std::string_view bytes) {
     range.start = r.Bytes();
     range.end = r.Bytes();
   }
+  if (!r.Done() && !(DecodeOrdered(r, &part.operations) && DecodeOrdered(r, &part.otherwise)))
+    return std::nullopt;
   if (!r.Done() || part.run == 0 || !part.prepared) return std::nullopt;
   return part;
 }

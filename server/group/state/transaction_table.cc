@@ -1,11 +1,13 @@
 #include "server/group/state/transaction_table.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
+#include "server/group/state/ordered_key.h"
 
 namespace kvd::shard {
 
@@ -23,14 +25,42 @@ std::map<std::string_view, bool> TransactionTable::KeysOf(const PreparedPart& pa
   return keys;
 }
 
+void TransactionTable::AddPendingKeys(const PreparedPart& part) {
+  std::set<std::string> ends;
+  for (const auto* writes : {&part.operations, &part.otherwise}) {
+    for (const PreparedPart::Write& write : *writes) {
+      if (!write.ordered) continue;
+      KeyRange range = OrderedKeysFrom(write.key, part.prepared);
+      if (ends.insert(range.end).second)
+        pending_.push_back({part.run, part.prepared, std::move(range)});
+    }
+  }
+}
+
+Timestamp TransactionTable::PendingSince(std::string_view key) const {
+  if (pending_.empty()) return Timestamp();
+  const auto lock = locks_.find(PlaceholderOf(key));
+  if (lock == locks_.end() || lock->second.writer == 0) return Timestamp();
+  return parts_.at(lock->second.writer).prepared;
+}
+
+Timestamp TransactionTable::PendingSince(const KeyRange& range) const {
+  Timestamp since;
+  for (const PendingKeys& keys : pending_) {
+    if ((!since || keys.prepared < since) && keys.range.Overlaps(range)) since = keys.prepared;
+  }
+  return since;
+}
+
 bool TransactionTable::IsLocked(std::string_view key) const {
   if (parts_.empty()) return false;
-  return locks_.contains(key) ||
+  return locks_.contains(key) || PendingSince(key) ||
          std::any_of(ranges_.begin(), ranges_.end(),
                      [&](const auto& range) { return range.Contains(key); });
 }
 
 void TransactionTable::Add(PreparedPart part) {
+  AddPendingKeys(part);
   ranges_.insert(ranges_.end(), part.ranges.begin(), part.ranges.end());
   for (const auto& [key, writes] : KeysOf(part)) {
     Lock& lock = locks_[std::string(key)];
@@ -48,6 +78,7 @@ void TransactionTable::Add(PreparedPart part) {
 void TransactionTable::Remove(uint64_t run) {
   auto part = parts_.extract(run);
   if (part.empty()) return;
+  std::erase_if(pending_, [run](const PendingKeys& keys) { return keys.run == run; });
   for (const auto& [key, writes] : KeysOf(part.mapped())) {
     auto lock = locks_.find(key);
     if (writes || --lock->second.readers == 0) locks_.erase(lock);
@@ -58,12 +89,14 @@ void TransactionTable::Remove(uint64_t run) {
 
 bool TransactionTable::MustWait(std::string_view key, Timestamp at) const {
   if (locks_.empty()) return false;
+  if (const Timestamp since = PendingSince(key); since && since <= at) return true;
   auto lock = locks_.find(key);
   return lock != locks_.end() && lock->second.writer != 0 &&
          parts_.at(lock->second.writer).prepared <= at;
 }
 
 bool TransactionTable::MustWait(const KeyRange& range, Timestamp at) const {
+  if (const Timestamp since = PendingSince(range); since && since <= at) return true;
   for (auto it = locks_.lower_bound(range.start); it != locks_.end(); ++it) {
     if (!range.Contains(it->first)) return false;
     if (it->second.writer != 0 && parts_.at(it->second.writer).prepared <= at) return true;
@@ -74,6 +107,10 @@ bool TransactionTable::MustWait(const KeyRange& range, Timestamp at) const {
 bool TransactionTable::HasLocksIn(const KeyRange& range) const {
   auto first = locks_.lower_bound(range.start);
   if (first != locks_.end() && range.Contains(first->first)) return true;
+  return PendingSince(range) || HasRangeLocksIn(range);
+}
+
+bool TransactionTable::HasRangeLocksIn(const KeyRange& range) const {
   return std::any_of(ranges_.begin(), ranges_.end(),
                      [&](const KeyRange& locked) { return locked.Overlaps(range); });
 }
@@ -85,7 +122,8 @@ bool TransactionTable::Holds(const KeyRange& range) const {
 }
 
 Timestamp TransactionTable::SettledUpto(const KeyRange& range) const {
-  Timestamp settled = kTimestampMax;
+  const Timestamp pending = PendingSince(range);
+  Timestamp settled = pending ? pending - 1 : kTimestampMax;
   for (auto it = locks_.lower_bound(range.start); it != locks_.end(); ++it) {
     if (!range.Contains(it->first)) break;
     if (it->second.writer != 0)
@@ -111,6 +149,7 @@ void TransactionTable::CheckState() const {
     }
   }
   KVD_CHECK(locks.size() == locks_.size());
+  for (const PendingKeys& keys : pending_) KVD_CHECK(parts_.contains(keys.run));
   size_t ranges = 0;
   for (const auto& [run, part] : parts_) ranges += part.ranges.size();
   KVD_CHECK(ranges == ranges_.size());

@@ -25,6 +25,7 @@ struct PreparedPart {
   struct Write {
     std::string key;
     std::string version;
+    bool ordered = false;  // the key is a placeholder (ordered_key.h)
 
     bool operator==(const Write&) const = default;
   };
@@ -65,6 +66,8 @@ class TransactionTable {
   bool MustWait(std::string_view key, Timestamp at) const;
   bool MustWait(const KeyRange& range, Timestamp at) const;
   bool HasLocksIn(const KeyRange& range) const;
+  // Whether the range of a condition overlaps this one.
+  bool HasRangeLocksIn(const KeyRange& range) const;
   // Whether a shard with this range has to stay.
   bool Holds(const KeyRange& range) const;
   // Later versions may yet come into the range; kTimestampMax: none but new ones.
@@ -87,11 +90,23 @@ class TransactionTable {
     int readers = 0;      // runs with a condition on the key, other than the writer
   };
   static std::map<std::string_view, bool> KeysOf(const PreparedPart& part);
+  // The keys that a part's ordered puts to one prefix may create. Other ordered puts do not wait.
+  struct PendingKeys {
+    uint64_t run = 0;
+    Timestamp prepared;
+    KeyRange range;
+  };
+  void AddPendingKeys(const PreparedPart& part);
+  // The earliest prepare timestamp of the parts that may create the key, or a key of the range, by
+  // an ordered put; 0: there is none.
+  Timestamp PendingSince(std::string_view key) const;
+  Timestamp PendingSince(const KeyRange& range) const;
 
   std::map<uint64_t, PreparedPart> parts_;  // by run
   std::map<uint64_t, TransactionDecision> decisions_;
   std::map<std::string, Lock, std::less<>> locks_;
   std::vector<KeyRange> ranges_;  // of conditions, of all parts
+  std::vector<PendingKeys> pending_;
 };
 
 }  // namespace kvd::shard

@@ -5,6 +5,7 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 #include "server/request/protocol/change_page.h"
+#include "server/request/protocol/client_ranges.h"
 #include "server/request/protocol/lease_check.h"
 
 namespace kvd::service {
@@ -46,7 +47,9 @@ absl::Status CheckLimits(const v1::MultiGetRequest& request) {
 }
 
 absl::Status CheckLimits(const v1::ScanRequest& request) {
-  absl::Status status = CheckRange(request.range());
+  // NormalizeRanges replaces an empty range before a group sees it.
+  const bool empty = HasEqualBounds(request.range()) && !request.header().forwarded();
+  absl::Status status = empty ? absl::OkStatus() : CheckRange(request.range());
   if (!status.ok() || request.page_bytes() == 0) return status;
   if (request.page_bytes() >= kScanPageBytesMin && request.page_bytes() <= kScanPageBytesMax)
     return status;

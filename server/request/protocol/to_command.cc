@@ -3,10 +3,13 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "proto/types/lease_records.h"
+#include "server/group/state/ordered_key.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::service {
@@ -66,6 +69,39 @@ void TakeIncrement(int64_t delta, std::string* key, Operation* op) {
   op->delta = delta;
 }
 
+absl::Status TakeTtl(std::string_view field, uint64_t ttl_ms, Operation* op) {
+  op->ttl_ms = ttl_ms;
+  if (ttl_ms == 0) return LimitError(field, 1, 0, "ms");
+  return ttl_ms > kTtlMillisMax ? LimitError(field, kTtlMillisMax, ttl_ms, "ms") : absl::OkStatus();
+}
+
+absl::Status TakeTtlChange(const v1::BatchOperation::ChangeTtl& change, std::string* key,
+                           Operation* op) {
+  op->type = change.has_extend_ms() ? Operation::Type::kExtendTtl : Operation::Type::kSetTtl;
+  op->keeps_lifetime = true;
+  op->key = std::move(*key);
+  if (change.has_set_ms()) return TakeTtl("change_ttl.set_ms", change.set_ms(), op);
+  if (change.has_extend_ms()) return TakeTtl("change_ttl.extend_ms", change.extend_ms(), op);
+  if (change.remove()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("change_ttl: key ", Printable(op->key), " needs set_ms, extend_ms or remove"));
+}
+
+// The stored checksum is computed at the commit, when the key is known.
+absl::Status TakeOrderedPut(v1::BatchOperation::OrderedPut* put, std::string* key, Operation* op) {
+  if (!shard::IsOrderedPlaceholder(*key))
+    return absl::InvalidArgumentError(
+        "ordered_put: was forwarded without a placeholder; finish the upgrade");
+  op->ordered = true;
+  op->key = std::move(*key);
+  op->value = std::move(*put->mutable_value());
+  op->ttl_ms = put->ttl_ms();
+  const std::string_view prefix(op->key.data(), op->key.size() - shard::kOrderedSuffixBytes);
+  if (HasChecksum(*put) && put->crc32c() != ValueChecksum(prefix, op->value))
+    return BadChecksum("value", prefix);
+  return absl::OkStatus();
+}
+
 absl::Status TakeConditions(google::protobuf::RepeatedPtrField<v1::Condition>* from,
                             std::vector<shard::Condition>* to) {
   for (v1::Condition& in : *from) {
@@ -116,6 +152,16 @@ absl::Status TakeOperations(google::protobuf::RepeatedPtrField<v1::BatchOperatio
       case v1::BatchOperation::kDelete: TakeDelete(in.mutable_key(), out); break;
       case v1::BatchOperation::kIncrement:
         TakeIncrement(in.increment().delta(), in.mutable_key(), out);
+        break;
+      case v1::BatchOperation::kExpiringIncrement:
+        TakeIncrement(in.expiring_increment().delta(), in.mutable_key(), out);
+        status = TakeTtl("expiring_increment.ttl_ms", in.expiring_increment().ttl_ms(), out);
+        break;
+      case v1::BatchOperation::kChangeTtl:
+        status = TakeTtlChange(in.change_ttl(), in.mutable_key(), out);
+        break;
+      case v1::BatchOperation::kOrderedPut:
+        status = TakeOrderedPut(in.mutable_ordered_put(), in.mutable_key(), out);
         break;
       case v1::BatchOperation::OPERATION_NOT_SET:
         status = absl::InvalidArgumentError(
@@ -271,7 +317,17 @@ absl::StatusOr<Command> ToCommand(RequestItem* item) {
   return command;
 }
 
-absl::Status WithoutLifetimes(Command* command) {
+absl::Status FitToClusterVersion(uint32_t version, Command* command) {
+  if (version >= kClusterVersion21) return absl::OkStatus();
+  for (const auto* operations : {&command->operations, &command->otherwise}) {
+    for (const Operation& op : *operations) {
+      if (!op.ordered && !op.changes_ttl() && !op.is_expiring_increment()) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat(op.ordered ? "ordered puts" : "TTL operations",
+                       " need cluster version 21: finish the upgrade"));
+    }
+  }
+  if (version >= kClusterVersion8) return absl::OkStatus();
   for (const shard::Condition& condition : command->conditions) {
     if (condition.test != shard::Condition::Test::kPutVersionEquals) continue;
     return absl::FailedPreconditionError(

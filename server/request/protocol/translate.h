@@ -18,9 +18,9 @@ using kvd::ResponseItem;
 // ones. INVALID_ARGUMENT names the field that is wrong. Moves keys and values out of the item.
 // Requires: !IsRead(item).
 absl::StatusOr<shard::Command> ToCommand(RequestItem* item);
-// Removes from a write what stores before cluster version 8 cannot decode. FAILED_PRECONDITION if
-// it has such a condition.
-absl::Status WithoutLifetimes(shard::Command* command);
+// Removes the flags of a write that stores of this cluster version cannot decode. Returns
+// FAILED_PRECONDITION if it has such a condition or operation.
+absl::Status FitToClusterVersion(uint32_t version, shard::Command* command);
 // Fills in the response of a write. `item` may be one that ToCommand has taken. Requires:
 // result.status is OK.
 void ToResponse(const RequestItem& item, const shard::CommandResult& result, ResponseItem* out);

@@ -67,6 +67,7 @@ TEST(NeedTest, EachBytesFieldIsCheckedOrListed) {
       "ChangePasswordRequest.new_password",
       "AppendRequest.suffix",
       "BatchOperation.Append.suffix",
+      "BatchOperation.OrderedPut.value",
       "BatchOperation.Put.value",
       "Condition.value_equals",
       "PutRequest.value",
