@@ -1,5 +1,7 @@
 """The comparison of the cluster with the model that follows every step."""
-from model import DATA, ETCD, EXACT, TENANT, under
+import json
+
+from model import DATA, ETCD, EXACT, PEOPLE, TENANT, under
 from shell import eventually, require, require_equal
 from watchers import values
 
@@ -18,6 +20,21 @@ def check_keys(world):
     for table in TABLES:
         require_equal(len(under(versions, table)), len(under(world.data.rows, table)),
                       "number of a table's rows")
+    check_collection(world.data, under(values(versions), PEOPLE))
+
+
+def check_collection(data, stored):
+    def pack(*texts):
+        return "".join(f"\x02{text}\0" for text in texts)
+
+    require_equal({key: json.loads(text) for key, text in under(stored, PEOPLE + "r/").items()},
+                  data.records, "records of a collection")
+    entries = {}
+    for index, unique in data.indexes.items():
+        for key, record in data.records.items():
+            field, id = index.removeprefix(PEOPLE), pack(key.removeprefix(PEOPLE + "r/"))
+            entries[f"{PEOPLE}i/{pack(field, record[field])}{'' if unique else id}"] = id
+    require_equal(under(stored, PEOPLE + "i/"), entries, "index entries of a collection")
 
 
 def check_leases(world):

@@ -5,6 +5,7 @@ import re
 ETCD = ".etcd:"
 TENANT = ".etcd/tenant:"  # the keyspace of the user dave
 DATA = ("a/", "b/", "c/")  # prefixes of ordinary keys, each in another shard at first
+PEOPLE = "people/"  # a collection
 EXACT = (*DATA, ETCD, TENANT)  # prefixes whose keys the model knows byte for byte
 
 
@@ -52,6 +53,8 @@ class Data:
     leases: dict = dataclasses.field(default_factory=dict)  # shell variable: Lease
     rows: dict = dataclasses.field(default_factory=dict)  # table prefix and identity: Row
     queues: dict = dataclasses.field(default_factory=dict)  # name: values, the oldest first
+    records: dict = dataclasses.field(default_factory=dict)  # key in PEOPLE: JSON object
+    indexes: dict = dataclasses.field(default_factory=dict)  # PEOPLE and field: whether unique
 
     def value(self, key):
         return self.keys[key].value if key in self.keys else None
@@ -84,6 +87,8 @@ class Data:
     def restore(self, backup, prefix):
         replace_under(self.keys, prefix, backup.keys)
         replace_under(self.rows, prefix, backup.rows)
+        replace_under(self.records, prefix, backup.records)
+        replace_under(self.indexes, prefix, backup.indexes)
         replace_under(self.queues, prefix,
                       {name: list(values) for name, values in backup.queues.items()})
         for entry in under(backup.keys, prefix).values():

@@ -53,6 +53,7 @@ absl::Status Apply(const Operation& operation, Transaction& transaction) {
     case Operation::Type::kDelete: transaction.Delete(operation.key); break;
     case Operation::Type::kAppend: return transaction.Append(operation.key, operation.value);
     case Operation::Type::kIncrement: return transaction.Increment(operation.key, operation.delta);
+    default: return absl::InvalidArgumentError("the shell has no word for this operation");
   }
   return absl::OkStatus();
 }

@@ -2,13 +2,13 @@
 import copy
 
 from checks import STANDING_OUTPUT
-from model import DATA, ETCD, TENANT, under
+from model import DATA, ETCD, PEOPLE, TENANT, under
 from registry import ANY, step
 from shell import line, require
 from steps.recipes import lose_locks
 from steps.tables import IMPORTED, OUTPUT, check_tables_around
 
-PREFIXES = [*DATA, ETCD, TENANT, *IMPORTED, OUTPUT, STANDING_OUTPUT, "lock/", "queue/"]
+PREFIXES = [*DATA, ETCD, TENANT, *IMPORTED, OUTPUT, STANDING_OUTPUT, "lock/", "queue/", PEOPLE]
 RESTORE_ARGUMENTS = {"number": ANY, "prefix": [*PREFIXES, "", "", ""],
                      "flags": [[], [], ["--no-atomic"]]}
 

@@ -1,4 +1,5 @@
 """Reads, writes and transactions on ordinary keys."""
+import dataclasses
 import decimal
 import json
 import operator
@@ -6,7 +7,7 @@ import re
 
 from model import DATA, ETCD, Entry, under
 from registry import FLAG, KEYS, USERS, VALUES, step
-from shell import line, require_equal
+from shell import line, require, require_equal
 from world import DENIED
 
 HOUR_MS = 3_600_000
@@ -40,6 +41,45 @@ def expire(world, key):
     world.kvctl("put", key, "soon gone", "--ttl-ms", 100)
     world.shell.run(f"await '! kvctl get {key}'")
     world.data.keys.pop(key, None)
+
+
+@step("ttl get, ttl set, ttl extend, ttl remove", 3, key=KEYS, change=["set", "extend", "remove"])
+def change_ttl(world, key, change):
+    """The key keeps its value and its lease."""
+    old = world.data.keys.get(key)
+    world.kvctl("ttl", change, key, *([] if change == "remove" else [HOUR_MS]),
+                codes=[int(not old)])
+    shown = world.json("ttl", "get", key, codes=[int(not old)])
+    if old:
+        expires = change == "set" or change == "extend" and old.ttl
+        world.data.keys[key] = dataclasses.replace(old, ttl=expires)
+        require_equal(bool(shown[0]["ttl_ms"]), expires, "whether a key has a TTL")
+
+
+@step("incr", key=KEYS)
+def increment_with_ttl(world, key):
+    if world.data.can_apply([("incr", key, "5")]):
+        world.kvctl("incr", key, 5, "--ttl-ms", HOUR_MS)
+        world.data.keys.setdefault(key, Entry("0", ttl=True))
+        world.data.apply([("incr", key, "5")])
+
+
+@step("put", 2, prefix=DATA, value=VALUES)
+def put_ordered(world, prefix, value):
+    key = world.json("put", "--ordered", "--", prefix + "log/", value)[0]["key"]
+    require(key > max(under(world.data.keys, prefix + "log/"), default=""),
+            "an ordered key does not follow the earlier ones", key)
+    world.data.keys[key] = Entry(value)
+
+
+@step("scan", prefix=DATA, reverse=FLAG)
+def scan_in_pages(world, prefix, reverse):
+    expected, keys, token = sorted(under(world.data.keys, prefix), reverse=reverse), [], None
+    while token != "" and len(keys) <= len(expected):
+        *rows, last = world.json("scan", prefix, "--limit", len(expected) // 3 + 1, "--page-token",
+                                 token or "", *(["--reverse"] if reverse else []))
+        keys, token = keys + [row["key"] for row in rows], last["next_page_token"]
+    require_equal(keys, expected, "the pages of a scan")
 
 
 @step("get, Kv.Get", key=ALL_KEYS, user=USERS)

@@ -5,6 +5,7 @@ import textwrap
 from model import DATA, Entry, under
 from registry import KEYS, VALUES, step
 from shell import line, require_equal
+from steps.recipes import QUEUES
 from stores import SOURCE
 
 JOB = "BINARY = True\ndef map(k, v): yield k, len(v)\ndef reduce(k, v): yield k, sum(v)"
@@ -57,3 +58,30 @@ def python_retried_work(world, key, value):
         result = work.attempt""")
     require_equal(attempt, 2, "the attempt count of a work item")
     world.data.keys[key] = Entry(value)
+
+
+@step("Kv.Watch", prefix=DATA, value=VALUES)
+def python_mirror(world, prefix, value):
+    rows = python(world, f"""
+        with db.mirror({prefix!r}) as mirror:
+            mirror.wait_for(db.put("{prefix}k3", {value!r}))
+            result = mirror.items()""")
+    world.data.apply([("put", f"{prefix}k3", value)])
+    expected = {key: entry.value for key, entry in under(world.data.keys, prefix).items()}
+    require_equal(dict(rows), expected, "a mirror")
+
+
+@step("Kv.Scan", queue=QUEUES)
+def python_cancel_and_take_batch(world, queue):
+    values = world.data.queues.setdefault(queue, [])
+    values += ["kept"]
+    found = python(world, f"""
+        queue = db.queue({queue!r})
+        cancelled = queue.push("cancelled")
+        queue.push("kept")
+        result = [queue.cancel(cancelled), queue.length().ready, queue.peek()[0].value]
+        for work in queue.take_batch(2, wait=0, ttl=60):
+            result.append(work.value)
+            work.done()""")
+    require_equal(found, [True, len(values), values[0], *values[:2]], "a queue in Python")
+    del values[:2]

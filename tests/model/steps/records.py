@@ -1,0 +1,79 @@
+"""A collection that kvctl and the Python client share, and tuples."""
+import json
+
+from model import PEOPLE
+from registry import ANY, FLAG, step
+from shell import require_equal
+from steps.python import python
+
+RECORDS = PEOPLE + "r/"
+IDS, FIELDS, TEXTS = ["ann", "bob", "zoë"], ["mail", "city"], ["x", "y", "two words"]
+
+
+def has_duplicates(records, field):
+    return len({record[field] for record in records.values()}) < len(records)
+
+
+@step("collection put", 4, id=IDS, mail=TEXTS, city=TEXTS, in_python=FLAG)
+def put_record(world, id, mail, city, in_python):
+    record = {"mail": mail, "city": city}
+    after = {**world.data.records, RECORDS + id: record}
+    if in_python:
+        refused = python(world, f"""
+            try:
+                result = db.collection({PEOPLE!r}).put({id!r}, {record!r})
+            except kvd.UniqueViolation:
+                result = True""")
+    else:
+        refused = world.kvctl("collection", "put", PEOPLE, id, json.dumps(record), codes=None).code
+    violates = any(world.data.indexes.get(PEOPLE + field) and has_duplicates(after, field)
+                   for field in FIELDS)
+    require_equal(bool(refused), violates, "the refusal of a record")
+    if not refused:
+        world.data.records = after
+
+
+@step("collection create-index, collection drop-index", 3, field=FIELDS, unique=FLAG)
+def create_or_drop_index(world, field, unique):
+    if world.data.indexes.pop(PEOPLE + field, None) is not None:
+        world.kvctl("collection", "drop-index", PEOPLE, field)
+        return
+    refused = world.kvctl("collection", "create-index", PEOPLE, field, field,
+                          *(["--unique"] if unique else []), codes=None).code
+    require_equal(bool(refused), unique and has_duplicates(world.data.records, field),
+                  "the refusal of an index")
+    if not refused:
+        world.data.indexes[PEOPLE + field] = unique
+
+
+@step("collection find, collection show", 2)
+def find_records(world):
+    for field in (index.removeprefix(PEOPLE) for index in world.data.indexes):
+        require_equal(field in world.kvctl("collection", "show", PEOPLE).out, True, "a shown index")
+        rows = world.kvctl("collection", "find", PEOPLE, field).out.splitlines()
+        expected = sorted(world.data.records, key=lambda key: (world.data.records[key][field], key))
+        require_equal([RECORDS + row.split("\t")[0] for row in rows], expected, "an index's order")
+
+
+@step("collection verify, collection repair")
+def lose_and_repair_entries(world):
+    if world.data.records and world.data.indexes:
+        world.kvctl("delete", "--prefix", PEOPLE + "i/")
+        world.kvctl("collection", "verify", PEOPLE, codes=[1])
+        world.kvctl("collection", "repair", PEOPLE)
+        world.kvctl("collection", "verify", PEOPLE)
+
+
+@step("collection get, collection delete", id=IDS)
+def delete_record(world, id):
+    record = world.data.records.pop(RECORDS + id, None)
+    shown = world.kvctl("collection", "get", PEOPLE, id, codes=[int(not record)]).out
+    require_equal(json.loads(shown or "null"), record, "a record")
+    world.kvctl("collection", "delete", PEOPLE, id, codes=[int(not record)])
+
+
+@step("tuple pack, tuple unpack", 0.3, text=TEXTS, number=ANY)
+def pack_and_unpack(world, text, number):
+    packed = world.kvctl("tuple", "pack", json.dumps([text, -number, [None, True]])).out.strip()
+    require_equal(world.kvctl("tuple", "unpack", packed).out.strip(),
+                  f'("{text}", {-number}, (null, true))', "a tuple")
