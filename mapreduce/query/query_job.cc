@@ -49,6 +49,11 @@ absl::StatusOr<PreparedQuery> PrepareQuery(const Query& query) {
   return prepared;
 }
 
+std::vector<std::string> CollectionKeysOf(const Query& query) {
+  if (!Validate(query).ok()) return {};
+  return sql::Analyze(query).value_or(sql::Statement()).collection_keys;
+}
+
 absl::StatusOr<std::shared_ptr<const sql::BoundQuery>> BindQuery(const JobSpec& spec,
                                                                  const BindOptions& options) {
   auto prepared = PrepareQuery(spec.query);

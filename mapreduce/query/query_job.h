@@ -17,6 +17,9 @@ struct PreparedQuery {
 
 absl::StatusOr<PreparedQuery> PrepareQuery(const Query& query);
 
+// See sql::Statement::collection_keys. Empty for an invalid statement.
+std::vector<std::string> CollectionKeysOf(const Query& query);
+
 struct BindOptions {
   Timestamp at;                // the query's value of now()
   bool explains = false;       // no job will run, so the statement may be an EXPLAIN

@@ -118,6 +118,7 @@ absl::StatusOr<Statement> Analyze(const jobs::Query& query) {
   for (const std::string& prefix : FindPrefixes(*parts.select, query, diagnostics)) {
     if (statement.inputs.empty() || !prefix.starts_with(statement.inputs.back()))
       statement.inputs.push_back(prefix);
+    if (auto key = CollectionKey(prefix)) statement.collection_keys.push_back(*std::move(key));
   }
   if (parts.target != nullptr) {
     statement.kind = parts.view ? Statement::Kind::kCreateView : Statement::Kind::kCreateTable;

@@ -21,13 +21,16 @@ struct Statement {
   // The prefixes that it reads, in key order. None begins with another; there may be none.
   std::vector<std::string> inputs;
   std::string output;  // the prefix of the table or view that it creates
+  // For each of its tables, the key that exists if the table is a collection.
+  std::vector<std::string> collection_keys = {};
 };
 
 absl::StatusOr<Statement> Analyze(const jobs::Query& query);
 
 struct Environment {
   // Those of Statement::inputs, in key order, with TablePart::has_rows determined. Parts that have
-  // neither a descriptor nor rows may be omitted.
+  // neither a descriptor nor rows may be omitted. Each of Statement::collection_keys that exists is
+  // the prefix of a part.
   std::vector<TablePart> parts;
   int64_t now = 0;  // the job's timestamp, in microseconds since 1970
   // A prefix without descriptor and keys is an empty table, instead of an error.

@@ -62,7 +62,15 @@ void JobsService::CheckQuery(const jobs::JobSpec& spec,
                       bound.ok() ? done(*resolved) : done(bound.status());
                     });
   };
-  ReadParts({SortedInputs(spec), spec.timestamp, node::TableRead::Probe::kAlways}, bind);
+  auto read = std::make_shared<node::TableRead>(
+      node::TableRead{SortedInputs(spec), spec.timestamp, node::TableRead::Probe::kAlways});
+  auto parse = [read, resolved] {
+    read->markers = jobs::CollectionKeysOf(resolved->query);
+    return absl::OkStatus();
+  };
+  store_->Compile(parse, [this, read, bind](const absl::StatusOr<jobs::Nothing>& parsed) {
+    parsed.ok() ? ReadParts(*read, bind) : bind(parsed.status());
+  });
 }
 
 }  // namespace kvd::service

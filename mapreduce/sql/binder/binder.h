@@ -88,6 +88,8 @@ class Binder {
   From BindFromItem(const Syntax& item, const Place* outer);
   From BindName(const Syntax& name);
   From BindTable(const Syntax& at, const std::string& prefix, bool pairs);
+  From BindScan(const std::string& prefix, ScanSource source);
+  From BindCollection(const Syntax& at, const std::string& records);
   From BindDerived(const Syntax& select, const Place* outer);
   From BindJoin(const Syntax& join, const Place* outer);
   Expressions BindUsing(const Syntax& join, From* left, From* right);

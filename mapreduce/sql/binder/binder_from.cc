@@ -113,6 +113,8 @@ Binder::From Binder::BindName(const Syntax& name) {
 Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool pairs) {
   if (++tables_ > 1 && options_.continuous)
     diagnostics_.Refuse(at, "a materialized view that reads several tables", "use CREATE TABLE AS");
+  if (auto records = RecordsOfCollection(prefix, parts_); records && !pairs)
+    return BindCollection(at, *records);
   absl::StatusOr<ScanSource> source =
       pairs ? PairsSource() : TableSource(prefix, parts_, options_.allow_missing);
   if (absl::IsNotFound(source.status())) {
@@ -125,18 +127,45 @@ Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool
     diagnostics_.Fail(at, FromAbsl(source.status().message()));
   }
   if (!CountRelation(at)) return {};
-  size_t visible = source->columns.size();
-  source->columns.push_back({"_key", Type::kText, ScanColumn::Origin::kKey});
-  source->columns.push_back({"_value", Type::kText, ScanColumn::Origin::kValue});
+  return BindScan(prefix, *std::move(source));
+}
+
+Binder::From Binder::BindCollection(const Syntax& at, const std::string& records) {
+  if (!CountRelation(at)) return {};
+  ScanSource source = RecordsSource(records, parts_);
+  const size_t fields = source.columns.size();
+  const bool typed = source.parts[0].format == ScanPart::Format::kJson;
+  From from = BindScan(records, std::move(source));
+  auto& columns = from.scope.columns;
+  ExpressionPtr key = columns[fields].value, text = columns[fields + 1].value;
+  // Positions count characters, from 1.
+  ExpressionPtr first =
+      typing_.Call(at, "length", {MakeConstant(Type::kText, Value::Bytes(records + ' '))});
+  uint32_t id = catalog_.Add("id", Type::kText);
+  Computation computation{from.relation, {{id, typing_.Call(at, "substr", {key, first})}}, id};
+  columns.insert(columns.begin(), {"", "id", catalog_.Reference(id)});
+  if (typed) {
+    uint32_t value = catalog_.Add("value", Type::kJson);
+    computation.columns.emplace_back(value, typing_.Cast(at, text, Type::kJson));
+    columns.push_back({"", "value", catalog_.Reference(value), /*hidden=*/true});
+  }
+  from.relation = MakeRelation(std::move(computation));
+  return from;
+}
+
+Binder::From Binder::BindScan(const std::string& prefix, ScanSource source) {
+  size_t visible = source.columns.size();
+  source.columns.push_back({"_key", Type::kText, ScanColumn::Origin::kKey});
+  source.columns.push_back({"_value", Type::kText, ScanColumn::Origin::kValue});
   From from;
   auto first = static_cast<uint32_t>(catalog_.types.size());
-  for (const ScanColumn& column : source->columns) {
+  for (const ScanColumn& column : source.columns) {
     bool hidden = from.scope.columns.size() >= visible;
     from.scope.columns.push_back(
         {"", column.name, catalog_.Reference(catalog_.Add(column.name, column.type)), hidden});
     if (column.untyped) typing_.MarkUntyped(from.scope.columns.back().value->number, column.name);
   }
-  from.relation = MakeRelation(TableScan{prefix, *std::move(source), first});
+  from.relation = MakeRelation(TableScan{prefix, std::move(source), first});
   return from;
 }
 

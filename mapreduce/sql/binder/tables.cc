@@ -209,4 +209,33 @@ absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
   return source;
 }
 
+std::optional<std::string> CollectionKey(const std::string& prefix) {
+  constexpr size_t kNameBytesMax = 512;
+  if (!prefix.ends_with('/') || prefix.size() > kNameBytesMax + 1) return std::nullopt;
+  return prefix + ".collection";
+}
+
+std::optional<std::string> RecordsOfCollection(const std::string& prefix,
+                                               const std::vector<TablePart>& parts) {
+  std::optional<std::string> key = CollectionKey(prefix);
+  if (!key || std::ranges::find(parts, *key, &TablePart::prefix) == parts.end())
+    return std::nullopt;
+  return prefix + "r/";
+}
+
+ScanSource RecordsSource(const std::string& records, const std::vector<TablePart>& parts) {
+  auto part = std::ranges::find(parts, records, &TablePart::prefix);
+  if (part == parts.end() || FormatOf(part->descriptor) != ScanPart::Format::kJson)
+    return {{{"value", Type::kJson}}, {{.start = records, .fields = {"value"}}}};
+  ScanSource source;
+  AddPart(*part, &source);
+  std::erase_if(source.columns, [](const ScanColumn& column) {
+    return column.name == "id" || column.name == "value";
+  });
+  for (ScanColumn& column : source.columns) {
+    if (column.type == Type::kUnknown) column.type = Type::kText;
+  }
+  return source;
+}
+
 }  // namespace kvd::sql

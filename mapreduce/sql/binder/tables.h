@@ -38,4 +38,13 @@ ScanSource PairsSource();
 absl::StatusOr<ScanSource> TableSource(const std::string& prefix,
                                        const std::vector<TablePart>& parts, bool allow_missing);
 
+// The key of the definition, if a collection can have this prefix (docs/internals/collections.md).
+std::optional<std::string> CollectionKey(const std::string& prefix);
+// The prefix of the records, if `prefix` is a collection.
+std::optional<std::string> RecordsOfCollection(const std::string& prefix,
+                                               const std::vector<TablePart>& parts);
+// The column value; or, if `records` has a descriptor with types, its fields other than id and
+// value.
+ScanSource RecordsSource(const std::string& records, const std::vector<TablePart>& parts);
+
 }  // namespace kvd::sql

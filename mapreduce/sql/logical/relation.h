@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -35,6 +36,8 @@ struct Selection {
 struct Computation {
   RelationPtr input;
   std::vector<std::pair<uint32_t, ExpressionPtr>> columns;
+  // Set only if the input is a TableScan: the column that holds its key without the prefix.
+  std::optional<uint32_t> key_suffix = std::nullopt;
 };
 
 struct Joined {

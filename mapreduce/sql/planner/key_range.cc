@@ -30,16 +30,17 @@ KeyRange RangeOfComparison(uint32_t outcomes, const std::string& bound) {
 }
 
 // All keys, unless the condition has a known form.
-KeyRange RangeOfCondition(const TableScan& scan, const Expression& condition) {
+template <class KeyTest>
+KeyRange RangeOfCondition(const KeyTest& is_key, const Expression& condition) {
   const Expressions& of = condition.arguments;
   if (of.size() < 2) return {};
   bool compares = condition.kind == Expression::Kind::kCompare;
-  if (compares && IsBound(*of[0]) && IsKey(scan, *of[1])) {
+  if (compares && IsBound(*of[0]) && is_key(*of[1])) {
     uint32_t outcomes = condition.number;
     uint32_t mirrored = (outcomes & kEqual) | (outcomes & kLess) << 2 | (outcomes & kGreater) >> 2;
     return RangeOfComparison(mirrored, of[0]->bytes);
   }
-  if (!IsKey(scan, *of[0]) ||
+  if (!is_key(*of[0]) ||
       !std::all_of(of.begin() + 1, of.end(), [](const auto& item) { return IsBound(*item); }))
     return {};
   const std::string& text = of[1]->bytes;
@@ -59,13 +60,21 @@ KeyRange RangeOfCondition(const TableScan& scan, const Expression& condition) {
 
 KeyRange RangeToScan(const TableScan& scan, const Expressions& conditions) {
   KeyRange range = PrefixRange(scan.prefix);
-  for (const ExpressionPtr& condition : conditions) {
-    KeyRange allowed = RangeOfCondition(scan, *condition);
-    range.start = std::max(range.start, allowed.start);
-    if (range.end.empty() || (!allowed.end.empty() && allowed.end < range.end))
-      range.end = allowed.end;
-  }
+  auto is_key = [&scan](const Expression& expression) { return IsKey(scan, expression); };
+  for (const ExpressionPtr& condition : conditions)
+    range = range.Intersection(RangeOfCondition(is_key, *condition));
   return range;
+}
+
+KeyRange RangeOfSuffixes(const TableScan& scan, uint32_t column, const Expressions& conditions) {
+  auto is_suffix = [column](const Expression& expression) {
+    return expression.kind == Expression::Kind::kColumn && expression.number == column;
+  };
+  KeyRange range;
+  for (const ExpressionPtr& condition : conditions)
+    range = range.Intersection(RangeOfCondition(is_suffix, *condition));
+  range = {scan.prefix + range.start, range.end.empty() ? "" : scan.prefix + range.end};
+  return std::max(range.start.size(), range.end.size()) <= kKeyBytesMax ? range : KeyRange();
 }
 
 }  // namespace kvd::sql

@@ -8,5 +8,7 @@ namespace kvd::sql {
 
 // A range, possibly empty, that has all rows of the table which meet the conditions.
 KeyRange RangeToScan(const TableScan& scan, const Expressions& conditions);
+// The same, for conditions on a column that holds the key without the table's prefix.
+KeyRange RangeOfSuffixes(const TableScan& scan, uint32_t column, const Expressions& conditions);
 
 }  // namespace kvd::sql

@@ -77,8 +77,10 @@ class Planner {
     return Filtered({.lines = {"One row"}}, filters);
   }
 
-  Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed) {
-    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters), AlsoReadBy(needed, filters));
+  Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed,
+              const KeyRange& within = {}) {
+    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters).Intersection(within),
+                                  AlsoReadBy(needed, filters));
     if (stream.shape.scan) size_scan_(&stream);
     return Filtered(std::move(stream), filters);
   }
@@ -94,7 +96,11 @@ class Planner {
     for (const auto& [column, expression] : computation.columns) {
       if (above.contains(column)) AddColumns(*expression, &read);
     }
-    Stream stream = Plan(computation.input, std::move(below), read);
+    const auto* scan = std::get_if<TableScan>(&computation.input->op);
+    Stream stream =
+        scan != nullptr && computation.key_suffix
+            ? Plan(*scan, below, read, RangeOfSuffixes(*scan, *computation.key_suffix, filters))
+            : Plan(computation.input, std::move(below), read);
     builder_.Compute(&stream, computation, above);
     return Filtered(std::move(stream), filters);
   }

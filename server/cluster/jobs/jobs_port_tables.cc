@@ -1,6 +1,7 @@
 // Table descriptors of a job's input and output.
 #include <algorithm>
 
+#include "mapreduce/query/query_job.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
 #include "mapreduce/tables/query_tables.h"
@@ -39,11 +40,24 @@ void JobsPort::ResolveTables(const jobs::JobSpec& spec, Timestamp at,
   bool needs_layouts = jobs::ReadsByDescriptor(spec) || jobs::CopiesRows(spec);
   auto probe = needs_layouts ? TableRead::Probe::kIfSeveralLayouts : TableRead::Probe::kNever;
   if (spec.query) probe = TableRead::Probe::kAlways;
-  ReadParts({jobs::InputRanges(spec), at, probe},
-            [spec, done = std::move(done)](const absl::StatusOr<std::vector<TablePart>>& parts) {
-              if (!parts.ok()) return done(parts.status());
-              done(spec.query ? jobs::QueryTables(*parts) : jobs::ChooseTables(spec, *parts));
-            });
+  auto read = std::make_shared<TableRead>(TableRead{jobs::InputRanges(spec), at, probe});
+  auto choose = [spec,
+                 done = std::move(done)](const absl::StatusOr<std::vector<TablePart>>& parts) {
+    if (!parts.ok()) return done(parts.status());
+    done(spec.query ? jobs::QueryTables(*parts) : jobs::ChooseTables(spec, *parts));
+  };
+  if (!spec.query) return ReadParts(*read, choose);
+  auto parse = [read, query = spec.query] {
+    read->markers = jobs::CollectionKeysOf(query);
+    return absl::OkStatus();
+  };
+  auto parsed = [this, alive = std::weak_ptr<bool>(alive_), read,
+                 choose](const absl::Status& status) {
+    if (!alive.expired()) status.ok() ? ReadParts(*read, choose) : choose(status);
+  };
+  if (store_ == nullptr) return parsed(parse());
+  store_->Compile(
+      parse, [parsed](const absl::StatusOr<jobs::Nothing>& result) { parsed(result.status()); });
 }
 
 void JobsPort::PlanDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,

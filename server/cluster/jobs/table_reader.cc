@@ -61,10 +61,22 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   }
 
   void ReadMissingTypes() {
-    if (missing_types_.empty()) return Split();
+    if (missing_types_.empty()) return ReadMarkers();
     std::string key = std::move(missing_types_.back());
     missing_types_.pop_back();
     Scan({key, key + '\0'}, /*last_only=*/false, [this] { ReadMissingTypes(); });
+  }
+
+  void ReadMarkers() {
+    if (next_marker_ == read_.markers.size()) return Split();
+    const std::string& key = read_.markers[next_marker_++];
+    v1::ScanRequest request = RequestFor({key, key + '\0'});
+    request.set_limit(1);
+    request.set_keys_only(true);
+    Send(request, [this] {
+      if (!last_key_.empty()) rows_.try_emplace(DescriptorKey(last_key_), EncodeDescriptor({}));
+      ReadMarkers();
+    });
   }
 
   void Split() {
@@ -157,6 +169,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   const TableRead read_;
   const Done done_;
   size_t next_range_ = 0;
+  size_t next_marker_ = 0;
   int redirects_ = 0;
   std::unique_ptr<Timer> timer_;
   std::string last_key_;  // of the last page; empty: it had no rows

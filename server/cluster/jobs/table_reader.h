@@ -21,6 +21,8 @@ struct TableRead {
   Timestamp at;  // 0: the present, not as one snapshot
   // When TablePart::has_rows is determined, at the cost of one scan for each part.
   enum class Probe { kNever, kIfSeveralLayouts, kAlways } probe = Probe::kNever;
+  // Each of these keys that exists becomes the prefix of a part without a layout.
+  std::vector<std::string> markers = {};
 };
 
 // Calls `done` later with the parts of all ranges, in their order. OUT_OF_RANGE if the history at
