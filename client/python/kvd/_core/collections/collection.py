@@ -36,11 +36,19 @@ def _next_token(rows: Rows, limit: int, reverse: bool) -> str | None:
     return token_after(rows[-1][0], reverse) if len(rows) == limit else None
 
 
+def _type_bounds(value: Value) -> tuple[bytes, bytes]:
+    """The tuple type codes that enclose the values of this type."""
+    if isinstance(value, bool):
+        return b"\x26", b"\x28"
+    return (b"\x02", b"\x03") if isinstance(value, str) else (b"\x21", b"\x22")
+
+
 def _index_range(base: bytes, start: Value, end: Value) -> tuple[bytes, bytes]:
-    last = base + (b"\xff" if end is None else pack_value(end, "end"))
-    if start is None:
-        return base if end is None else base + b"\x01", last  # a bound excludes null
-    if (first := base + pack_value(start, "start")) > last:
+    if start is None and end is None:
+        return base, base + b"\xff"
+    first = base + (_type_bounds(end)[0] if start is None else pack_value(start, "start"))
+    last = base + (_type_bounds(start)[1] if end is None else pack_value(end, "end"))
+    if first > last:
         raise errors.InvalidArgument(f"start {start!r:.80} is above end {end!r:.80}")
     return first, last
 
@@ -115,6 +123,8 @@ class Collection:
         at once if it exists, and continues an interrupted build. If a record cannot be indexed,
         removes the index and raises the error that a put of that record would."""
         fields = name if fields is None else fields
+        if not isinstance(fields, Sequence):
+            raise TypeError(f"fields must be a str or a list, not {type(fields).__name__}")
         index = Index((fields,) if isinstance(fields, str) else (*fields,), bool(unique), BUILDING)
         check_index(name, index)
         await IndexChange(self._session, self._layout, name).create(index)
@@ -152,6 +162,8 @@ class Collection:
         key = layout.record_key(id)
         new = None if data is None else layout.parse(key, data)
         stored_definition, stored = await txn.get_many([layout.definition, key])
+        if new and stored_definition is None:
+            await layout.check_no_entries(txn)
         definition = parse_definition(layout.definition, stored_definition)
         indexes = [(name, index) for name, index in definition.items() if index.state != DROPPING]
         old = layout.parse_if_valid(key, stored)

@@ -40,6 +40,8 @@ class IndexChange:
         txn.delete(self._cursor)
 
     async def _add(self, index: Index, txn: Transaction) -> str:
+        if await txn.get(self._layout.definition) is None:
+            await self._layout.check_no_entries(txn)
         definition = await self._layout.read_definition(txn)
         if stored := definition.get(self._name):
             if stored.state != DROPPING and replace(stored, state=BUILDING) != index:

@@ -97,6 +97,13 @@ class Layout:
     async def read_definition(self, txn: Transaction) -> Definition:
         return parse_definition(self.definition, await txn.get(self.definition))
 
+    async def check_no_entries(self, txn: Transaction) -> None:
+        """A new collection would take existing keys for its entries, and a repair delete them."""
+        if rows := await txn.scan(self.entries, limit=1):
+            raise errors.FailedPrecondition(
+                f"{self.name!r} cannot become a collection: key {rows[0][0]!r} is in the range of "
+                f"its indexes; choose another name, or delete the prefix {self.entries!r}")
+
     def write_definition(self, txn: Transaction, definition: Definition) -> None:
         txn.put(self.definition, encode_definition(definition))
 

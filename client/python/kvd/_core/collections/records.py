@@ -48,7 +48,10 @@ def _check_portable(value: object, depth: int) -> None:
 
 
 def field_of(record: object, path: str) -> object:
+    """A path through an array gives that array, which no index accepts."""
     for name in path.split("."):
+        if isinstance(record, list):
+            break
         record = record.get(name) if isinstance(record, dict) else None
     return record
 
