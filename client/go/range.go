@@ -29,7 +29,8 @@ func Prefix(prefix string) Range {
 	return Range{Start: prefix}
 }
 
-// From returns the part of the range at or above start, which may be empty.
+// From returns the part of the range at or above start, which is a whole key, with its prefix. That
+// part may be empty.
 func (r Range) From(start string) Range {
 	if r.End != "" && start > r.End {
 		start = r.End

@@ -94,6 +94,9 @@ func (l *layout) write(txn *kvd.Txn, id string, updated *record) (existed bool, 
 		return false, err
 	}
 	indexes, err := l.parseDefinition(stored[0])
+	if stored[0] == nil && updated != nil {
+		err = l.checkUnoccupied(txn)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -166,6 +169,6 @@ func checkUnique(txn *kvd.Txn, id string, changes []entryChange) (allowed []entr
 }
 
 func uniqueViolation(index Index, id, other string) error {
-	return errs.New(ErrUniqueViolation, "record %q has the same %q as record %q, but index %q is unique",
-		id, index.Fields, other, index.Name)
+	return errs.New(ErrUniqueViolation, "record %q: the unique index %q already has its %q for record %q; "+
+		"if that record has expired or was changed directly, repair the collection", id, index.Name, index.Fields, other)
 }

@@ -115,6 +115,20 @@ func (l *layout) readDefinition(txn *kvd.Txn) (definition, error) {
 	return l.parseDefinition(data)
 }
 
+// checkUnoccupied precedes the first definition. A new collection would take existing keys for its
+// entries, and a repair would delete them.
+func (l *layout) checkUnoccupied(txn *kvd.Txn) error {
+	if stored, err := txn.Get(l.definition); stored != nil || err != nil {
+		return err
+	}
+	found, err := txn.Scan(kvd.Prefix(l.entries), kvd.Limit(1))
+	if len(found) > 0 {
+		return errs.New(kvd.ErrFailedPrecondition, "%q cannot become a collection: key %q is in the range of "+
+			"its indexes; choose another name, or delete the prefix %q", l.name, found[0].Key, l.entries)
+	}
+	return err
+}
+
 func (l *layout) writeDefinition(txn *kvd.Txn, indexes definition) {
 	data, _ := encode(map[string]any{"format": format, "indexes": indexes}) // cannot fail for these types
 	txn.Put(l.definition, data)

@@ -89,9 +89,9 @@ func (c *indexChange) step(ctx context.Context, next func(*kvd.Txn, Index) (Stat
 	})
 }
 
-func (c *indexChange) add(_ *kvd.Txn, stored Index) (State, error) {
+func (c *indexChange) add(txn *kvd.Txn, stored Index) (State, error) {
 	if stored.State == absent {
-		return Building, nil
+		return Building, c.checkUnoccupied(txn)
 	} else if stored.State != Dropping && stored.describe() != c.index.describe() {
 		return absent, errs.New(kvd.ErrFailedPrecondition, "index %q already exists with %s: drop it first",
 			stored.Name, stored.describe())

@@ -45,7 +45,7 @@ func (l *layout) entry(index Index, r *record) (string, error) {
 		value := r.field(path)
 		part, ok := packValue(value)
 		if !ok {
-			return "", invalid("field %q of record %q is an array or object, which index %q cannot hold", path, r.id, index.Name)
+			return "", invalid("field %q of record %q is an object, an array or inside an array, which index %q cannot hold", path, r.id, index.Name)
 		}
 		packed, unique = append(packed, part...), unique && value != nil
 	}

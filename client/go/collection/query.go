@@ -2,6 +2,7 @@ package collection
 
 import (
 	"context"
+	"time"
 
 	"kvd"
 	"kvd/internal/errs"
@@ -13,7 +14,7 @@ const pageRecordsDefault, pageRecordsMax = 100, 1000
 type Query struct {
 	Index      string // without it, the query lists all records by ID
 	Values     []any  // of the first fields of the index
-	Start, End any    // bounds of the next field; End is exclusive, and nil is unbounded
+	Start, End any    // bounds of the next field; End is exclusive, and nil is the limit of the other bound's type
 	Reverse    bool
 	Limit      int    // up to 1,000; the default is 100
 	PageToken  string // the NextToken of the previous page
@@ -63,6 +64,8 @@ func (l *layout) find(txn *kvd.Txn, q Query) (page kvd.Page, _ error) {
 		return page, err
 	} else if q.Index == "" && q.fields() == 0 {
 		return q.scan(txn, kvd.Prefix(l.records))
+	} else if q.Index == "" {
+		return page, invalid("Values, Start and End need an Index")
 	}
 	indexes, err := l.readDefinition(txn)
 	switch index, known := indexes[q.Index]; {
@@ -114,20 +117,37 @@ func (l *layout) readEntries(txn *kvd.Txn, index Index, q Query) (page kvd.Page,
 	return q.scan(txn, kvd.Range{Start: base + start, End: base + end})
 }
 
-const packedNull, aboveNull, aboveAll = "\x00", "\x01", "\xff"
+const packedNull, aboveAll = "\x00", "\xff"
+
+// typeRange returns the range of all packed values that have the type of this one.
+func typeRange(packed string) kvd.Range {
+	if booleans := (kvd.Range{Start: "\x26", End: "\x28"}); booleans.Contains(packed) {
+		return booleans
+	}
+	return kvd.Prefix(packed[:1])
+}
+
+func packBound(bound any) (string, error) {
+	switch bound.(type) {
+	case time.Time, *time.Time:
+		return "", invalid("a time.Time cannot be a bound, because its JSON text does not sort by time: " +
+			"index an integer, such as UnixMilli()")
+	}
+	return packArgument(bound)
+}
 
 func (q Query) bounds() (start, end string, err error) {
-	if start, err = packArgument(q.Start); err == nil {
-		end, err = packArgument(q.End)
+	if start, err = packBound(q.Start); err == nil {
+		end, err = packBound(q.End)
 	}
 	switch {
 	case err != nil:
 	case start == packedNull && end == packedNull:
 		start, end = "", aboveAll
 	case start == packedNull:
-		start = aboveNull
+		start = typeRange(end).Start
 	case end == packedNull:
-		end = aboveAll
+		end = typeRange(start).End
 	case start > end:
 		err = invalid("Start %v is above End %v", q.Start, q.End)
 	}

@@ -108,9 +108,13 @@ func checkPortable(value any, depth int) error {
 	return nil
 }
 
+// field returns the array if the path leads through one; no index accepts it.
 func (r *record) field(path string) any {
 	value := r.members
 	for _, name := range strings.Split(path, ".") {
+		if _, isArray := value.([]any); isArray {
+			break
+		}
 		object, _ := value.(map[string]any)
 		value = object[name]
 	}

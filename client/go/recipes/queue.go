@@ -48,9 +48,19 @@ func checkDelay(delay time.Duration) error {
 	return nil
 }
 
+// checkItem leaves space for the attempts that precede the value of a delayed item.
+func checkItem(value []byte) error {
+	if limit := kvd.MaxValueBytes - digits - 1; len(value) > limit {
+		return errs.New(kvd.ErrLimitExceeded, "the work item has %d bytes, the limit is %d", len(value), limit)
+	}
+	return nil
+}
+
 // Push adds an item that is ready after the delay, and returns its ID.
 func (q *Queue) Push(ctx context.Context, value []byte, delay time.Duration) (id string, err error) {
-	if delay == 0 {
+	if err := checkItem(value); err != nil {
+		return "", err
+	} else if delay == 0 {
 		if id, err = q.pushWithoutConflict(ctx, value); !errors.Is(err, kvd.ErrConditionFailed) {
 			return id, err
 		}
@@ -79,6 +89,9 @@ func (q *Queue) pushWithoutConflict(ctx context.Context, value []byte) (string, 
 
 // PushIn is Push at the commit of the transaction.
 func (q *Queue) PushIn(txn *kvd.Txn, value []byte, delay time.Duration) (id string, err error) {
+	if err := checkItem(value); err != nil {
+		return "", err
+	}
 	position, err := q.add(txn, value, 0, delay)
 	if err != nil {
 		return "", err

@@ -14,16 +14,20 @@ import (
 )
 
 // A Tuple has elements of these types, which sort in this order: nil, []byte, string (UTF-8), Tuple,
-// integers and *big.Int, float32, float64, bool, UUID.
+// integers and *big.Int, float32, float64, bool, UUID, Versionstamp.
 type Tuple []any
 
 // A UUID is in network byte order.
 type UUID [16]byte
 
+// A Versionstamp is an opaque value of FoundationDB; kvd does not fill it in.
+type Versionstamp [12]byte
+
 const (
 	codeNull, codeBytes, codeString, codeNested = 0x00, 0x01, 0x02, 0x05
 	codeZero, codeFloat, codeDouble             = 0x14, 0x20, 0x21
 	codeFalse, codeTrue, codeUUID               = 0x26, 0x27, 0x30
+	codeVersionstamp                            = 0x33
 
 	longInteger     = 9 // from this many bytes on, an integer's size follows its code
 	integerBytesMax = 255
@@ -76,6 +80,8 @@ func appendElement(b []byte, element any, depth int) ([]byte, error) {
 		return append(b, codeFalse), nil
 	case UUID:
 		return append(append(b, codeUUID), v[:]...), nil
+	case Versionstamp:
+		return append(append(b, codeVersionstamp), v[:]...), nil
 	case *big.Int:
 		if v != nil {
 			return appendInteger(b, v)

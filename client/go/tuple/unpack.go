@@ -74,6 +74,8 @@ func (r *reader) element(depth int) any {
 		return math.Float64frombits(binary.BigEndian.Uint64(r.float(8)))
 	case code == codeUUID:
 		return *(*UUID)(r.take(len(UUID{})))
+	case code == codeVersionstamp:
+		return *(*Versionstamp)(r.take(len(Versionstamp{})))
 	default:
 		r.fail(fmt.Sprintf("the type code %#02x is not supported", code))
 	}

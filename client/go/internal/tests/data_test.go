@@ -23,7 +23,7 @@ func TestTuplesKeepTheirOrderAndValues(t *testing.T) {
 	huge, previous := new(big.Int).Lsh(big.NewInt(1), 99), ""
 	for _, element := range []any{nil, []byte{}, []byte{0, 255}, "", "\x00", "é", tuple.Tuple{}, tuple.Tuple{nil, tuple.Tuple{""}},
 		new(big.Int).Neg(huge), int64(math.MinInt64), int64(-256), int64(-255), int64(0), uint64(math.MaxUint64), huge,
-		float32(-1), float32(1), math.Inf(-1), -0.5, 0.0, 2.5, false, true, tuple.UUID{1}} {
+		float32(-1), float32(1), math.Inf(-1), -0.5, 0.0, 2.5, false, true, tuple.UUID{1}, tuple.Versionstamp{2}} {
 		packed := must(tuple.Pack(element, nil))
 		equal(t, must(tuple.Unpack(packed)), tuple.Tuple{element, nil})
 		equal(t, previous < packed, true)
@@ -54,6 +54,10 @@ func TestAnIndexIsBuiltAndDroppedUnderWrites(t *testing.T) {
 	})
 	equal(t, must(rows.Verify(ctx)), collection.Report{Records: count})
 	equal(t, len(must(rows.Find(ctx, collection.Query{Index: "N", Start: 0})).Records), 80)
+	for _, bound := range []any{time.Now(), &time.Time{}} {
+		fails(t, errorOf(rows.Find(ctx, collection.Query{Index: "N", End: bound})), kvd.ErrInvalidArgument, "UnixMilli")
+	}
+	fails(t, errorOf(rows.Find(ctx, collection.Query{Start: 0})), kvd.ErrInvalidArgument, "need an Index")
 	equal(t, must(rows.Indexes(ctx)), []collection.Index{{Name: "N", Fields: []string{"N"}, State: collection.Ready}})
 	equal(t, must(rows.DropIndex(ctx, "N")), true)
 	equal(t, must(db.Count(ctx, kvd.Prefix("c/"))), count+1)

@@ -45,6 +45,7 @@ func TestInvalidArgumentsAreNamed(t *testing.T) {
 	for text, err := range map[string]error{
 		"8388609":             errorOf(db.Put(ctx, "k", big)),
 		"the request has":     errorOf(db.Batch(ctx, kvd.Batch{Then: []kvd.Op{kvd.OpPut("a", big[1:]), kvd.OpPut("b", big[1:]), kvd.OpPut("c", big[1:])}})),
+		"work item has":       errorOf(must(recipes.NewQueue(db, "q", recipes.QueueOptions{})).Push(ctx, big[1:], 0)),
 		"TTL is 60ns":         errorOf(db.Put(ctx, "k", nil, kvd.WithTTL(60))),
 		"not apply to Append": errorOf(db.Append(ctx, "k", nil, kvd.WithTTL(long))),
 		"zero Condition":      errorOf(db.Delete(ctx, "k", kvd.If(kvd.Condition{}))),
