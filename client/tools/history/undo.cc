@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/atomic/keyspace_growth.h"
+#include "client/tools/history/undo_collections.h"
 #include "client/tools/history/undo_rule.h"
 #include "client/tools/history/undo_tables.h"
 #include "client/tools/rows/batch_writer.h"
@@ -87,14 +88,18 @@ class Reversion {
                        const backup::AddRow& add) {
     now_ = std::max(now_, comparison.until());
     now_read_at_ = std::chrono::steady_clock::now();
-    return comparison.ForEach([&](const ChangedKey& changed) {
+    RevertedCollections collections(&options_);
+    absl::Status compared = comparison.ForEach([&](const ChangedKey& changed) {
       absl::Status status =
           backup::CheckNotCancelled(result_.first_write == 0 ? options_.cancel : nullptr);
       if (!status.ok() || kept_descriptors_.contains(changed.key)) return status;
       absl::StatusOr<bool> misdirected = ClaimsReplacedItem(changed, comparison.until());
       if (!misdirected.ok()) return misdirected.status();
+      collections.Note(changed, now_);
       return *misdirected ? rows->Delete(changed.key, add) : rows->Revert(changed, now_, add);
     });
+    if (!compared.ok()) return compared;
+    return collections.CheckUnmixed(client_, &reader_, reverted_, comparison.until());
   }
 
   // Whether the key is a live claim, and the undo puts another work item in the place of its own.
