@@ -41,7 +41,7 @@ using IndexMap = std::map<std::string, IndexInfo, std::less<>>;
 // Each value is nullptr, a string, a number or a boolean.
 struct IndexQuery {
   tuple::Tuple values;  // of the index's first fields
-  // Bounds of the next field: [start, end). An end without a start excludes null.
+  // Bounds of the next field: [start, end). A single bound selects only values of its own type.
   std::optional<tuple::Element> start;
   std::optional<tuple::Element> end;
 };

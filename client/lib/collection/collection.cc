@@ -6,6 +6,7 @@
 #include "client/lib/collection/read_current.h"
 #include "client/lib/collection/records.h"
 #include "client/lib/kv/transact_for.h"
+#include "client/lib/tuple/type_codes.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/page_token.h"
 
@@ -34,6 +35,13 @@ std::string NextPageToken(const Transaction::Rows& rows, const PageOptions& page
   return rows.size() < page.limit ? "" : PageTokenAfter(rows.back().first, page.reverse);
 }
 
+// All packed values of the same JSON type as this one.
+KeyRange RangeOfType(const std::string& packed) {
+  const bool boolean = packed[0] == tuple::kFalse || packed[0] == tuple::kTrue;
+  const char first = boolean ? static_cast<char>(tuple::kFalse) : packed[0];
+  return {std::string(1, first), std::string(1, static_cast<char>(first + (boolean ? 2 : 1)))};
+}
+
 absl::StatusOr<KeyRange> RangeOfQuery(const Keys& keys, const NamedIndex& index,
                                       const IndexQuery& query) {
   size_t used = query.values.size() + (query.start || query.end ? 1 : 0);
@@ -42,12 +50,13 @@ absl::StatusOr<KeyRange> RangeOfQuery(const Keys& keys, const NamedIndex& index,
                                                    Printable(index.first), " has ", fields));
   }
   auto values = PackValues(query.values);
-  // Null is the byte 0.
-  auto start = query.start ? PackValues({*query.start}) : std::string(query.end ? "\x01" : "");
+  auto start = query.start ? PackValues({*query.start}) : std::string();
   auto end = query.end ? PackValues({*query.end}) : std::string("\xff");
   for (const auto* packed : {&values, &start, &end}) {
     if (!packed->ok()) return packed->status();
   }
+  if (query.start && !query.end) end = RangeOfType(*start).end;
+  if (query.end && !query.start) start = RangeOfType(*end).start;
   if (*end < *start) return absl::InvalidArgumentError("the query's end is below its start");
   std::string base = keys.EntriesOf(index.first).start + *values;
   return KeyRange{base + *start, base + *end};

@@ -72,6 +72,8 @@ class IndexChange {
     if (begun && (added || info.state == State::kDropping))
       return absl::AbortedError(Describe() + " was dropped during its build");
     if (added) {
+      absl::Status vacant = definition->stored ? absl::OkStatus() : CheckNoEntries(t, keys_);
+      if (!vacant.ok()) return vacant;
       if (indexes.size() > kIndexesMax)
         return LimitError(keys_.Describe(), kIndexesMax, indexes.size(), "indexes");
       SetState(t, indexes, State::kBuilding);

@@ -25,10 +25,11 @@ bool HasAtMostLevels(const nlohmann::json& json, int levels) {
          });
 }
 
-// False if the field is an array or an object.
+// False if the field is an array or an object, or lies in an array.
 bool AppendField(const nlohmann::json& record, const std::string& path, tuple::Tuple* values) {
   const nlohmann::json* json = &record;
   for (absl::string_view name : absl::StrSplit(path, '.')) {
+    if (json->is_array()) return false;
     auto member = json->find(std::string(name));
     json = member == json->end() ? nullptr : &*member;
     if (json == nullptr) break;
@@ -118,7 +119,7 @@ absl::StatusOr<std::string> ParsedRecord::EntryIn(const Keys& keys, const NamedI
   for (const std::string& field : info.options.fields) {
     if (AppendField(*json_, field, &values)) continue;
     return Invalid(absl::StrCat("the field ", Printable(field), " of index ", Printable(name),
-                                " is an array or an object"));
+                                " is an array or an object, or lies in an array"));
   }
   if (!info.options.unique || std::ranges::any_of(values, IsNull)) values.emplace_back(id_);
   auto packed = PackValues(values);

@@ -1,6 +1,8 @@
 #include "client/lib/collection/records.h"
 
+#include "absl/strings/str_cat.h"
 #include "client/lib/collection/definition.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::collection {
 namespace {
@@ -47,6 +49,15 @@ absl::StatusOr<std::map<std::string, std::string>> ReadForeignEntries(
 
 }  // namespace
 
+absl::Status CheckNoEntries(Transaction& t, const Keys& keys) {
+  auto rows = t.Scan(keys.entries().start, keys.entries().end, 1);
+  if (!rows.ok() || rows->empty()) return rows.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "cannot create ", keys.Describe(), ": the key ", Printable(rows->front().first),
+      " occupies the prefix of its indexes; choose another name, or delete the keys of ",
+      Printable(keys.entries().start)));
+}
+
 absl::StatusOr<bool> WriteRecord(Transaction& t, const Keys& keys, std::string_view id,
                                  std::optional<std::string_view> json) {
   std::optional<ParsedRecord> before, after;
@@ -58,14 +69,22 @@ absl::StatusOr<bool> WriteRecord(Transaction& t, const Keys& keys, std::string_v
   if (!stored.ok()) return stored.status();
   auto definition = ReadDefinition(t, keys);
   if (!definition.ok()) return definition.status();
+  if (json && !definition->stored) valid = CheckNoEntries(t, keys);
+  if (!valid.ok()) return valid;
   if (stored->front()) before.emplace(id, *stored->front());
   auto changes = ChangedEntries(keys, definition->indexes, before, after);
   if (!changes.ok()) return changes.status();
   auto foreign = ReadForeignEntries(t, *changes, id);
   if (!foreign.ok()) return foreign.status();
   for (const EntryChange& change : *changes) {
-    if (foreign->contains(change.added))
-      return after->UniqueViolation(*change.index, foreign->at(change.added));
+    auto taken = foreign->find(change.added);
+    if (taken == foreign->end()) continue;
+    auto owner = ResolveEntries(t, keys, definition->indexes, Transaction::Rows(1, *taken));
+    if (!owner.ok()) return owner.status();
+    if (owner->front()) return after->UniqueViolation(*change.index, taken->second);
+    return absl::AlreadyExistsError(
+        absl::StrCat("record ", Printable(id), " collides with a stale entry of the unique index ",
+                     Printable(change.index->first), ": run kvctl collection repair"));
   }
 
   for (const EntryChange& change : *changes) {

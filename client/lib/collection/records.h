@@ -8,6 +8,10 @@ namespace kvd::collection {
 // This many records of the largest size fit one response.
 inline constexpr size_t kRecordsPerRead = 50;
 
+// Call it before writing the first definition. FAILED_PRECONDITION if the prefix of the entries has
+// keys, which an index would adopt and a repair would delete.
+absl::Status CheckNoEntries(Transaction& t, const Keys& keys);
+
 // Replaces a record and its index entries; without `json`, deletes them. Returns whether the record
 // existed.
 absl::StatusOr<bool> WriteRecord(Transaction& t, const Keys& keys, std::string_view id,
