@@ -25,7 +25,6 @@ class StreamScanner : public LeaseAwareScanner {
     request_.set_reverse(options.reverse);
     request_.set_keys_only(options.keys_only);
     request_.set_count_only(options.count_only);
-    request_.mutable_header()->set_cluster_id(client.cluster_id);
     FillRead(options.read, request_.mutable_read());
     auto time = TimeFor(options.read.deadline, client);
     absl::Status valid = CheckRead(options.read);
@@ -118,7 +117,9 @@ class StreamScanner : public LeaseAwareScanner {
     std::optional<LivenessCheck> liveness;
     bool runs = thread_->Run([&] {
       Session* session = thread_->session();
+      // The response to the discovery also fixes the cluster ID of a new client.
       session->DiscoverStores();
+      request_.mutable_header()->set_cluster_id(session->cluster().value());
       address_ = session->leader();
       if (failures_ > 0 || address_.empty()) address_ = session->NextAddress();
       channel = thread_->network()->ChannelTo(address_);

@@ -48,7 +48,11 @@ std::unique_ptr<Watcher> ClientImpl::Watch(const WatchOptions& options, Watcher:
     return FailedWatcher(thread_->process().Check(), std::move(seen));
   std::call_once(watches_started_,
                  [this] { watches_ = std::make_shared<WatchThread>(options_, security_); });
-  WatchThread::Watch watch = watches_->Start(options);
+  uint64_t cluster_id = options_.cluster_id;
+  auto read_cluster_id = [&] { cluster_id = thread_->session()->cluster().value(); };
+  // A callback is already on the session's thread.
+  thread_->CheckMayWait("Watch").ok() ? (void)thread_->Run(read_cluster_id) : read_cluster_id();
+  WatchThread::Watch watch = watches_->Start(options, cluster_id);
   const std::shared_ptr<WatchFeed>& feed = watch.feed;
   if (options.after == 0 && options.resume.empty()) {
     Timestamp start = feed->AwaitStart(options_.deadline);

@@ -8,11 +8,11 @@
 namespace kvd::client {
 
 WatchThread::WatchThread(const ClientOptions& options, const Security& security)
-    : cluster_id_(options.cluster_id), loop_(std::make_unique<grpc::CompletionQueue>()) {
+    : loop_(std::make_unique<grpc::CompletionQueue>()) {
   // The loop runs until the set and its last operation have ended.
   std::shared_ptr<CqLoop> running(&loop_, [](CqLoop* loop) { loop->Stop(); });
-  watches_ =
-      std::make_unique<WatchSet>(std::move(running), options.addresses, cluster_id_, security);
+  watches_ = std::make_unique<WatchSet>(std::move(running), options.addresses, options.cluster_id,
+                                        security);
   thread_ = std::thread([this] {
     loop_.Run();
     loop_.Drain(Duration::zero());
@@ -25,14 +25,14 @@ WatchThread::~WatchThread() {
   callbacks_->Close();
 }
 
-WatchThread::Watch WatchThread::Start(const WatchOptions& options) {
+WatchThread::Watch WatchThread::Start(const WatchOptions& options, uint64_t cluster_id) {
   // Above every valid request. One that a store cannot parse would end the stream that all watches
   // share.
   constexpr size_t kWatchRequestBytesMax = 16 << 10;
   uint64_t key = ++last_key_;
   auto feed = std::make_shared<WatchFeed>(
       options, [this, key] { loop_.Post([this, key] { watches_->Continue(key); }); });
-  v1::WatchRequest request = WatchRequestOf(cluster_id_, options);
+  v1::WatchRequest request = WatchRequestOf(cluster_id, options);
   if (size_t bytes = request.ByteSizeLong(); bytes > kWatchRequestBytesMax) {
     feed->Give(
         LimitError("start, end, resume and value_matches", kWatchRequestBytesMax, bytes, "bytes"));

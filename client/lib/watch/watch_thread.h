@@ -21,13 +21,13 @@ class WatchThread {
   WatchThread(const ClientOptions& options, const Security& security);
   ~WatchThread();
 
-  Watch Start(const WatchOptions& options);
+  // `cluster_id` is 0 for any cluster.
+  Watch Start(const WatchOptions& options, uint64_t cluster_id);
   // Call this for every watch before the thread is destroyed.
   void End(const Watch& watch);
   const std::shared_ptr<CallbackPool>& callbacks() const { return callbacks_; }
 
  private:
-  const uint64_t cluster_id_;
   const std::shared_ptr<CallbackPool> callbacks_ = std::make_shared<CallbackPool>();
   std::atomic<uint64_t> last_key_{0};
   CqLoop loop_;
