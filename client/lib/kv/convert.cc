@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/check_options.h"
 #include "proto/foundation/base/limits.h"
@@ -186,8 +187,16 @@ RequestItem BatchPieceItem(const std::vector<Operation>& operations,
   return item;
 }
 
+absl::Status ExplainWriteError(const absl::Status& status) {
+  if (!absl::IsInvalidArgument(status) ||
+      !absl::StrContains(status.message(), ": no operation given for key"))
+    return status;
+  return absl::FailedPreconditionError(
+      "TTL operations and ordered puts need cluster version 21: upgrade all stores");
+}
+
 absl::StatusOr<WriteResult> WriteAnswer(const absl::StatusOr<ResponseItem>& answer) {
-  if (!answer.ok()) return answer.status();
+  if (!answer.ok()) return ExplainWriteError(answer.status());
   return answer->has_batch() ? ToResult(answer->batch()) : ToResult(answer->write());
 }
 
@@ -224,7 +233,7 @@ std::vector<std::string> OrderedKeysOf(const v1::BatchResponse& batch) {
 }
 
 absl::StatusOr<OrderedBatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer) {
-  if (!answer.ok()) return answer.status();
+  if (!answer.ok()) return ExplainWriteError(answer.status());
   OrderedBatchResult result;
   result.keys = OrderedKeysOf(answer->batch());
   result.conditions_held = answer->batch().conditions_held();

@@ -29,6 +29,8 @@ absl::StatusOr<std::optional<Value>> GetAnswer(std::string_view key,
 absl::StatusOr<std::vector<std::optional<Value>>> MultiGetAnswer(
     const std::vector<std::string>& keys, absl::StatusOr<ResponseItem> answer);
 absl::StatusOr<OrderedBatchResult> BatchAnswer(const absl::StatusOr<ResponseItem>& answer);
+// Adds the cause if a store up to 0.3.0 has refused an operation that it does not know.
+absl::Status ExplainWriteError(const absl::Status& status);
 // The keys that the batch's ordered puts have created.
 std::vector<std::string> OrderedKeysOf(const v1::BatchResponse& batch);
 

@@ -238,7 +238,7 @@ absl::StatusOr<uint64_t> ClientImpl::Commit(const TransactionKeys& keys, bool re
   if (led &&
       (absl::IsInvalidArgument(answer.status()) || absl::IsFailedPrecondition(answer.status())))
     return ConflictError("", std::string(answer.status().message()));
-  if (!answer.ok()) return answer.status();
+  if (!answer.ok()) return ExplainWriteError(answer.status());
   attempts->ordered_keys = OrderedKeysOf(answer->batch());
   if (put ? answer->write().applied() : answer->batch().conditions_held())
     return CommitTimestamp(*answer);
