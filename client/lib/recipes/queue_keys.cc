@@ -100,6 +100,9 @@ absl::StatusOr<std::vector<StoredItem>> QueueKeys::Read(
 absl::StatusOr<std::string> QueueKeys::Add(Transaction& t, std::string_view value,
                                            uint64_t attempts,
                                            std::chrono::milliseconds delay) const {
+  // A delayed item begins with its attempts. A retry without space for them would block the queue.
+  constexpr size_t kAttemptsBytesMax = 21;
+  if (attempts > 0 && value.size() > kValueBytesMax - kAttemptsBytesMax) delay = {};
   if (delay.count() > 0) {
     auto millis = static_cast<uint64_t>(delay.count());
     if (millis > kTtlMillisMax) return LimitError("delay", kTtlMillisMax, millis, "ms");
@@ -168,10 +171,10 @@ absl::StatusOr<bool> QueueKeys::Cancel(Transaction& t, std::string_view id) cons
   if (!found.ok()) return found.status();
   if (found->empty()) {
     if (!moved_to->has_value()) return false;
-    // A client up to 0.3.0 has removed the item without these keys.
+    // A client up to 0.3.0 has removed the item without these keys, or an undo has moved it back.
     t.Delete(origins() + **moved_to);
     t.Delete(positions() + origin);
-    return false;
+    return Cancel(t, id);
   }
   const StoredItem& item = found->front();
   if (item.claimed || ItemId(item.origin, item.value) != id) return false;
