@@ -1,6 +1,8 @@
 // What a transaction reads of its own writes, and what it asks a store to do in the end.
 #include "client/lib/kv/transaction_keys.h"
 
+#include <algorithm>
+
 #include "gtest/gtest.h"
 
 namespace kvd::client {
@@ -19,13 +21,13 @@ class TransactionKeysTest : public testing::Test {
     }
     return values;
   }
-  TransactionKeys::StoredRows ReadRange(const std::string& start, const std::string& end,
-                                        uint64_t limit) {
+  TransactionKeys::StoredRows ReadRange(const ScanOptions& scan) {
     TransactionKeys::StoredRows out{{}, 9};
     for (const auto& row : stored_) {
-      bool inside = row.first >= start && (end.empty() || row.first < end);
-      if (inside && (limit == 0 || out.rows.size() < limit)) out.rows.push_back(row);
+      if (KeyRange{scan.start, scan.end}.Contains(row.first)) out.rows.push_back(row);
     }
+    if (scan.reverse) std::reverse(out.rows.begin(), out.rows.end());
+    if (scan.limit != 0 && out.rows.size() > scan.limit) out.rows.resize(scan.limit);
     return out;
   }
   std::string Get(const std::string& key) {
@@ -44,9 +46,8 @@ class TransactionKeysTest : public testing::Test {
   std::vector<std::string> asked_;
   absl::Status failure_;
   TransactionKeys keys_{[this](const auto& keys) { return Read(keys); },
-                        [this](const auto& start, const auto& end, uint64_t limit) {
-                          return ReadRange(start, end, limit);
-                        }};
+[this](const ScanOptions& scan) { return ReadRange(scan); },
+[](const std::string&) { return KeyLifetime{.leased = true}; }};
 };
 
 TEST_F(TransactionKeysTest, ReadsAreAskedForOnceAndBecomeConditions) {
@@ -142,6 +143,34 @@ TEST_F(TransactionKeysTest, AScanWithALimitDependsOnWhatItHasSeen) {
   EXPECT_EQ(*keys_.Scan("", "", 2), (Rows{{"b", "2"}, {"c", "3"}}));
   EXPECT_EQ(keys_.Conditions()[0].value, std::string("c\0", 2));
   EXPECT_EQ(*keys_.Scan("d", "", 5), (Rows{{"d", "4"}, {"z", "new"}}));
+}
+
+TEST_F(TransactionKeysTest, AReverseScanDependsOnTheEndOfItsRange) {
+  stored_ = {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}};
+  keys_.Delete("d");
+  keys_.Put("aa", "new");
+  EXPECT_EQ(*keys_.ScanReverse("", "x", 2), (Transaction::Rows{{"c", "3"}, {"b", "2"}}));
+  EXPECT_TRUE(keys_.Scan("b", "b", 0)->empty());
+  ASSERT_EQ(keys_.Conditions().size(), 1u) << "an empty range needs no condition";
+  EXPECT_EQ(keys_.Conditions()[0].key, "b");
+  EXPECT_EQ(keys_.Conditions()[0].value, "x");
+}
+
+TEST_F(TransactionKeysTest, OnlyScansThatMayContainAnOrderedPutAreRefused) {
+  ASSERT_TRUE(keys_.PutOrdered("log/", "v", nullptr, {}).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(keys_.ScanReverse("log/", "log0", 1).status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(keys_.Scan("log/06", "log/07", 0).status()));
+  EXPECT_TRUE(keys_.Scan("", "log/", 0).ok());
+  EXPECT_TRUE(keys_.Scan("log/meta", "", 0).ok());
+}
+
+TEST_F(TransactionKeysTest, ATtlChangeNeedsNoReadAndNeverDropsALease) {
+  EXPECT_TRUE(keys_.SetTtl("a", std::chrono::seconds(1)).ok());
+  EXPECT_TRUE(keys_.ExtendTtl("a", std::chrono::seconds(2)).ok());
+  EXPECT_EQ(Only().delta, 3'000);
+  EXPECT_TRUE(asked_.empty());
+  EXPECT_TRUE(absl::IsInvalidArgument(keys_.Increment("a", 1)));
+  EXPECT_FALSE(keys_.failure().ok());
 }
 
 TEST_F(TransactionKeysTest, AReadThatFailsEndsIt) {

@@ -9,7 +9,7 @@ set(FUZZ_DEPS kvd_core_harness kvd_tests_sim_world kvd_raft_transport_wire kvd_r
 set(FUZZ_TARGETS backup_catalog backup_frames backup_manifest s3_document s3_range
   client_response client_stream codec command configuration controller data_directory error_status functions
   group_meta import_record job_polls job_spec jobs kvctl_jobs kvctl_text kvctl_words log_record members mvcc_key peers raft_message raft_store request
-  row_block scan service_calls side_file snapshot state_notes transport_streams version wal_tail worker_answer)
+  row_block scan service_calls side_file snapshot state_notes transport_streams tuple version wal_tail worker_answer)
 
 add_executable(fuzz_replay replay_main.cc ${FUZZ_SRCS})
 add_executable(fuzz_seeds seeds.cc fuzz_store.cc)

@@ -1,4 +1,5 @@
-// The vocabulary: the binary codec, typed errors, row blocks.
+// The vocabulary: the binary codec, typed errors, row blocks, tuples.
+#include "kvd/tuple.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
@@ -8,6 +9,16 @@
 
 namespace kvd {
 namespace {
+
+// A decoded tuple has a shortest encoding, which decodes to the same elements.
+KVD_FUZZ_TARGET(tuple) {
+  auto elements = tuple::Unpack(input);
+  if (!elements.ok()) return;
+  auto packed = tuple::Pack(*elements);
+  KVD_CHECK(packed.ok() && packed->size() <= input.size());
+  auto again = tuple::Unpack(*packed);
+  KVD_CHECK(again.ok() && tuple::ToText(*again) == tuple::ToText(*elements));
+}
 
 // The first bytes say which reads to make of the rest: none goes beyond the end, and after the
 // first that fails all give nothing.

@@ -194,11 +194,25 @@ TEST_F(ClientCalls, TheLongestDeadlineAndTtlStandForNone) {
   EXPECT_TRUE(settings.ok()) << settings.status();
 }
 
+TEST_F(ClientCalls, BatchesReturnTheirOrderedKeys) {
+  for (bool atomic : {true, false}) {
+    auto batch = client_->BatchOrdered({Operation::PutOrdered("log/", "1"), Operation::Put("plain", ""), Operation::PutOrdered("log/", "2")}, {.atomic = atomic});
+    ASSERT_TRUE(batch.ok()) << batch.status();
+    ASSERT_EQ(batch->keys.size(), 2u);
+    EXPECT_LT(batch->keys[0], batch->keys[1]);
+    EXPECT_EQ(client_->Get(batch->keys[1]).value().value().bytes, "2");
+  }
+  WriteOptions absent{.conditions = {Condition::Absent("plain")}};
+  EXPECT_EQ(client_->PutOrdered("log/", "3", absent).value().key, "");
+  EXPECT_FALSE(client_->SetTtl("plain", milliseconds(1), absent).value().applied);
+  EXPECT_EQ(client_->DeleteRange("plain", "plain").value().deleted, 0u);
+  EXPECT_EQ(client_->Ttl("plain").value(), milliseconds::max());
+}
+
 TEST_F(ClientCalls, OptionsThatACallCantFollowAreNamed) {
   ASSERT_TRUE(client_->Delete("none").ok());
   WriteOptions ttl;
   ttl.ttl = std::chrono::minutes(1);
-  EXPECT_THAT(Text(client_->Increment("none", 1, ttl).status()), HasSubstr("ttl is 60000 ms"));
   EXPECT_THAT(Text(client_->Append("none", "v", ttl).status()), HasSubstr("ttl is 60000 ms"));
   EXPECT_THAT(Text(client_->Batch({Operation::Put("none", "v")}, ttl).status()),
               HasSubstr("ttl is 60000 ms, but Batch does not set a TTL"));

@@ -184,6 +184,59 @@ TEST_F(Recipes, QueuesOfNestedNamesAreIndependent) {
     EXPECT_EQ(Drain("mail" + suffix), std::vector<std::string>{suffix});
 }
 
+TEST_F(Recipes, TheItemsOfABatchAreReleasedSeparately) {
+  WorkQueue queue(client_.get(), "batch");
+  for (const char* value : {"released", "dropped", "kept"}) ASSERT_TRUE(queue.Push(value).ok());
+  auto items = queue.TakeBatch(5, {.ttl = seconds(60)}).value();
+  ASSERT_EQ(items.size(), 3u);
+  ASSERT_TRUE(items[0]->Release().ok());
+  EXPECT_FALSE(items[0]->Holds());
+  EXPECT_TRUE(absl::IsAborted(items[0]->Done()));
+  items[1].reset();
+  EXPECT_TRUE(MiniCluster::Await([&] { return queue.Length().value().ready == 2; }));
+  auto again = queue.TakeBatch(5).value();
+  ASSERT_EQ(again.size(), 2u);
+  EXPECT_EQ(again[0]->id(), items[0]->id());
+  EXPECT_EQ(again[1]->attempt(), 2u);
+  EXPECT_TRUE(items[2]->Holds());
+  EXPECT_TRUE(items[2]->Done().ok());
+}
+
+TEST_F(Recipes, PeekAndTakeBatchHandleMoreThanOneResponseHolds) {
+  WorkQueue queue(client_.get(), "large");
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(queue.Push(std::string(5 << 20, 'x')).ok());
+  EXPECT_EQ(queue.Peek(4).value().size(), 4u);
+  EXPECT_EQ(queue.TakeBatch(4).value().size(), 2u);
+}
+
+TEST_F(Recipes, TheLargestItemIsRetriedWithoutItsDelay) {
+  WorkQueue queue(client_.get(), "widest");
+  ASSERT_TRUE(queue.Push(std::string(8 << 20, 'x')).ok());
+  EXPECT_EQ(queue.Take().value()->Retry(seconds(600)), absl::OkStatus());
+  EXPECT_EQ(queue.Length().value().ready, 1u);
+}
+
+TEST_F(Recipes, WaitingWorkersEachGetAnotherItem) {
+  constexpr size_t kWorkers = 32;
+  WorkQueue queue(client_.get(), "line");
+  const HoldOptions hold{.ttl = seconds(60), .wait = seconds(60)};
+  auto take = [&](bool counted) {
+    std::unique_ptr<Work> work =
+        counted ? queue.Take(hold).value() : TakeWork(client_.get(), "line", hold).value();
+    EXPECT_TRUE(work->Done().ok());
+    return work->value();
+  };
+  std::vector<std::future<std::string>> workers(kWorkers);
+  for (size_t i = 0; i < kWorkers; ++i)
+    workers[i] = std::async(std::launch::async, take, i % 2 == 0);
+  EXPECT_TRUE(MiniCluster::Await([&] { return Count("line!?") == kWorkers; }));
+  for (size_t i = 0; i < kWorkers; ++i) ASSERT_TRUE(queue.Push(std::to_string(i)).ok());
+  std::set<std::string> values;
+  for (auto& worker : workers) values.insert(worker.get());
+  EXPECT_EQ(values.size(), kWorkers);
+  EXPECT_EQ(Count("line"), 1u) << "only the counter remains";
+}
+
 TEST_F(Recipes, LocksAndElectionsOfNestedNamesAreIndependent) {
   HoldOptions now{.wait = milliseconds(0), .owner = "outer"};
   std::vector<std::unique_ptr<Held>> nested;
