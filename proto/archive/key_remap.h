@@ -6,6 +6,7 @@
 
 #include "proto/archive/frames.h"
 #include "proto/types/own_keys.h"
+#include "proto/types/recipe_keys.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::backup {
@@ -39,6 +40,11 @@ struct KeyRemap {
       if (IsOwnKey(key) || key.compare(at, prefix.size(), prefix) != 0) continue;
       key.replace(at, prefix.size(), into);
       if (at != 0 && !range.Contains(key)) continue;
+      // Without its lease, the holder of a lock or the claim of an item would never expire.
+      const auto& version = (*rows)[i].version();
+      if (version.leased() &&
+          (recipes::NameOfPlace(key, version.value()) || recipes::ItemOfClaim(key)))
+        (*rows)[i].set_deleted(true);
       (*rows)[i].mutable_version()->clear_etcd_lease();
       (*rows)[i].mutable_version()->clear_leased();
       rows->SwapElements(i, kept++);

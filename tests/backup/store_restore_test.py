@@ -27,8 +27,10 @@ class StoreRestores(TargetTest):
         sell(source, "1,Osaka,4000", "2,Osaka,700")
         source.ctl("sql", VIEW, user="app")
         await_total(source, 4700)
-        source.ctl("put", "k/leased", "v", "--lease",
-                   source.ctl("lease", "grant", "--ttl-ms", 3_600_000).strip())
+        lease = source.ctl("lease", "grant", "--ttl-ms", 3_600_000).strip()
+        source.ctl("put", "k/leased", "v", "--lease", lease)
+        for holder in ("held/lock/", "held/queue!"):
+            source.ctl("put", f"{holder}{1:016}", "xowner", "--lease", lease)
         cls.target, _, cls.local = cls.each_kind("whole")
         source.ctl("backup", "schedule", cls.target, "--every", "1h", "--keep", "14d")
         source.create(cls.target)
@@ -160,6 +162,7 @@ class StoreRestores(TargetTest):
                 cluster.ctl("restore", *target.words, "--into", into, *flags)
                 self.assertTrue(cluster.ctl("scan", into + "k/").replace(into, "") == self.rows)
                 self.assertIn("4700", cluster.ctl("sql", f'SELECT sum(amount) FROM "{into}sales"'))
+                self.assertEqual(cluster.ctl("scan", into + "held/"), "")
                 cluster.ctl("put", into + "k/surplus", "v")
         cluster.ctl("restore", self.target, "--prefix", "k/", "--into", "old/")
         self.assertTrue(cluster.ctl("scan", "old/").replace("old/", "k/") == self.rows)
