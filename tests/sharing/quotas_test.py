@@ -26,6 +26,18 @@ with kvd.connect(sys.argv[1]) as db:
         queue.push(b"")
         print("drained")
 """
+DROP_INDEX = """
+import kvd, sys
+with kvd.connect(sys.argv[1], timeout=60) as db:
+    records = db.collection("records")
+    records.create_index("n")
+    try:
+        for n in range(100):
+            records.put(str(n), {"n": n, "text": "x" * 100_000})
+    except kvd.QuotaExceeded:
+        records.drop_index("n")
+        print(len(records.indexes()), db.set_ttl("records/r/0", 1))
+"""
 
 
 class Quotas(unittest.TestCase):
@@ -198,6 +210,11 @@ class Quotas(unittest.TestCase):
         self.ctl("quota", "set", "queue/", "1MiB")
         self.assertEqual(run("/usr/bin/python3", "-B", "-c", DRAIN_QUEUE, self.store.address(),
                              cwd=pathlib.Path(__file__).parents[2] / "client/python"), "drained\n")
+
+    def test_a_full_prefix_accepts_the_writes_that_free_space(self):
+        self.ctl("quota", "set", "records/", "1MiB")
+        self.assertEqual(run("/usr/bin/python3", "-B", "-c", DROP_INDEX, self.store.address(),
+                             cwd=pathlib.Path(__file__).parents[2] / "client/python"), "0 True\n")
 
     def test_a_keyspace_cannot_compact_its_way_to_unbounded_history(self):
         etcd = self.keyspace("churn", "--quota", "1MiB")

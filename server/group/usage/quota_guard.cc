@@ -37,7 +37,18 @@ bool MovesQueueItem(const Command& command) {
   return removes && command.operations.size() <= kMoveOperationsMax && command.otherwise.empty();
 }
 
-// The size of the removed item is unknown, so moves are admitted only up to twice the quota.
+// Setting a TTL, and dropping an index of a collection, must write before they can free space.
+bool PreparesDeletes(const Command& command) {
+  constexpr size_t kDefinitionBytesMax = 64 << 10;
+  return command.otherwise.empty() &&
+         std::ranges::all_of(command.operations, [](const Operation& op) {
+           return op.type == Operation::Type::kDelete ||
+                  (op.type == Operation::Type::kSetTtl && op.ttl_ms != 0) ||
+                  (op.key.ends_with("/.collection") && op.value.size() <= kDefinitionBytesMax);
+         });
+}
+
+// The space that such writes free is unknown, so they are admitted only up to twice the quota.
 bool FitsDoubledQuotas(const UsageMap& map, const Command& command) {
   auto fits = [](const QuotaAccount* account) {
     QuotaAccount doubled = *account;
@@ -59,7 +70,8 @@ absl::Status QuotaGuard::CheckCommand(const Command& command) const {
       if (status.ok() && op.type != Operation::Type::kDelete) status = CheckPut(op.key);
     }
   }
-  if (!status.ok() && MovesQueueItem(command) && FitsDoubledQuotas(map_, command))
+  if (!status.ok() && (MovesQueueItem(command) || PreparesDeletes(command)) &&
+      FitsDoubledQuotas(map_, command))
     return absl::OkStatus();
   for (const CheckedBlock& block : command.output->blocks) status.Update(CheckBlock(block));
   if (command.kind != CommandKind::kEtcd) return status;
