@@ -192,3 +192,12 @@ def test_a_slip_is_named(db, slip, message):
     with pytest.raises((TypeError, kvd.InvalidArgument), match=message):
         slip(db.collection("c"))
     assert db.count("c/") == 1
+
+
+def test_a_collection_does_not_hide_a_table(tmp_path):
+    (tmp_path / "rows.csv").write_text("id,n\n1,2\n")
+    with Cluster(1) as cluster, kvd.connect(cluster.address(), timeout=60) as db:
+        cluster.ctl("import", tmp_path / "rows.csv", "--prefix", "t/")
+        db.collection("t").create_index("n")
+        with pytest.raises(kvd.InvalidArgument, match="both a table and a collection"):
+            db.sql("SELECT count(*) FROM t").all()

@@ -113,8 +113,15 @@ Binder::From Binder::BindName(const Syntax& name) {
 Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool pairs) {
   if (++tables_ > 1 && options_.continuous)
     diagnostics_.Refuse(at, "a materialized view that reads several tables", "use CREATE TABLE AS");
-  if (auto records = RecordsOfCollection(prefix, parts_); records && !pairs)
+  if (auto records = RecordsOfCollection(prefix, parts_); records && !pairs) {
+    if (std::ranges::count(parts_, prefix, &TablePart::prefix) != 0) {
+      diagnostics_.Fail(at,
+                        absl::StrCat("the prefix ", Printable(prefix),
+                                     " is both a table and a collection; to read the table, delete "
+                                     "the collection's keys .collection, r/ and i/ under it"));
+    }
     return BindCollection(at, *records);
+  }
   absl::StatusOr<ScanSource> source =
       pairs ? PairsSource() : TableSource(prefix, parts_, options_.allow_missing);
   if (absl::IsNotFound(source.status())) {
