@@ -129,7 +129,10 @@ func putAtFreeNumber(txn *kvd.Txn, s series, number int64, value []byte) (int64,
 func (k *queueKeys) add(txn *kvd.Txn, value []byte, attempts int64, delay time.Duration) (position string, _ error) {
 	if err := checkDelay(delay); err != nil {
 		return "", err
-	} else if delay > 0 {
+	}
+	// An item without room for its attempts would block the queue, so it is retried at once.
+	const attemptsBytesMax = 21
+	if delay > 0 && (attempts == 0 || len(value) <= kvd.MaxValueBytes-attemptsBytesMax) {
 		due, err := putAtFreeNumber(txn, k.delayed, time.Now().Add(delay).UnixMicro(),
 			fmt.Appendf(nil, "%d:%s", attempts, value))
 		return k.position(k.delayed.key(due)), err

@@ -11,8 +11,10 @@ from kvd._core.kv.transaction import Transaction
 from kvd._core.recipes.entries import NUMBER_MAX, numbered, parse_counter
 from kvd._core.recipes.queue_counter import initial_count
 from kvd.errors import InvalidArgument, LimitExceeded
+from kvd.job import VALUE_BYTES_MAX
 from kvd.model import Entry
 
+ATTEMPTS_BYTES_MAX = 21
 TAKEN_MARK, DELAYED_MARK = b"!", b"@"
 
 
@@ -82,7 +84,8 @@ class QueueKeys:
     async def add(self, txn: Transaction, value: bytes, attempts: int = 0,
                   delay: float = 0) -> bytes:
         """Returns the position."""
-        if delay:
+        # An item without room for its attempts would block the queue, so it is retried at once.
+        if delay and (not attempts or len(value) <= VALUE_BYTES_MAX - ATTEMPTS_BYTES_MAX):
             due = int(self._session.io.wall_time() * 1e6) + millis(delay, "delay") * 1000
             due = await _put_at_free_number(txn, self.delayed, due, b"%d:%b" % (attempts, value))
             return numbered(DELAYED_MARK, due)
