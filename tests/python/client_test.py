@@ -244,6 +244,19 @@ def test_a_bulk_change_refuses_another_cluster(db, kvd_store):
     assert db.get("k") == b"v"
 
 
+def test_a_stream_as_the_first_call_fixes_the_cluster(db, kvd_store):
+    with kvd.connect(kvd_store.address) as other:
+        list(other.scan("k"))
+        assert other._core._session.cluster_id == db.status()["cluster_id"]
+
+
+def test_the_largest_item_can_be_retried(db):
+    queue = db.queue("largest", retry_delay=600)
+    queue.push(bytes(8 << 20))
+    queue.take(wait=60, ttl=60).retry()
+    assert queue.take(wait=60, ttl=60).attempt == 2
+
+
 def test_a_queue_that_outlives_its_client_gets_a_new_identity_after_a_fork(python):
     assert len(set(python("-c", """if True:
         import kvd, os

@@ -103,6 +103,8 @@ class ResumingStream:
                     raise
             else:
                 self._silent_since = io.now()
+                if not self._stores.cluster_id and (header := getattr(response, "header", None)):
+                    self._stores.cluster_id = header.cluster_id
                 return response
 
     def _is_frozen(self) -> bool:
