@@ -1,6 +1,6 @@
 """Keys that are made of several values, and sort by them, in FoundationDB's tuple encoding.
 
-Types sort in this order: None, bytes, str, tuple, int, Float32, float, bool, UUID."""
+Types sort in this order: None, bytes, str, tuple, int, Float32, float, bool, UUID, Versionstamp."""
 import struct
 from collections.abc import Sequence
 from typing import Any
@@ -9,10 +9,11 @@ from uuid import UUID
 from kvd._core.arguments import Data, to_bytes
 from kvd.errors import InvalidArgument, LimitExceeded
 
-__all__ = ["Float32", "bounds", "pack", "unpack"]
+__all__ = ["Float32", "Versionstamp", "bounds", "pack", "unpack"]
 
 NULL, BYTES, STRING, NESTED, ZERO = 0x00, 0x01, 0x02, 0x05, 0x14
 FLOAT, DOUBLE, FALSE, TRUE, UUID_CODE = 0x20, 0x21, 0x26, 0x27, 0x30
+VERSIONSTAMP, VERSIONSTAMP_BYTES = 0x33, 12
 LONG_INTEGER = 9
 """From this many bytes on, an integer's size follows its type code."""
 ESCAPED_ZERO = b"\0\xff"
@@ -21,6 +22,10 @@ DEPTH_MAX, INTEGER_BYTES_MAX = 100, 255
 
 class Float32(float):
     """A number that is packed in single precision."""
+
+
+class Versionstamp(bytes):
+    """The 12 bytes of a complete versionstamp, for keys that come from FoundationDB."""
 
 
 def pack(elements: Sequence[object], prefix: Data = b"") -> bytes:
@@ -62,6 +67,10 @@ def _encode(value: object, depth: int) -> bytes:
             return b"%c%b\0" % (STRING, value.encode().replace(b"\0", ESCAPED_ZERO))
         except UnicodeEncodeError:
             raise InvalidArgument(f"the string {value!r:.80} has a surrogate") from None
+    if isinstance(value, Versionstamp):
+        if (size := len(value)) != VERSIONSTAMP_BYTES:
+            raise InvalidArgument(f"a versionstamp has {size} bytes, not {VERSIONSTAMP_BYTES}")
+        return bytes([VERSIONSTAMP]) + value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return b"%c%b\0" % (BYTES, bytes(value).replace(b"\0", ESCAPED_ZERO))
     if isinstance(value, bool):
@@ -124,6 +133,8 @@ class _Reader:
             return kind(struct.unpack(layout, bits)[0])
         if code == UUID_CODE:
             return UUID(bytes=self._take(16))
+        if code == VERSIONSTAMP:
+            return Versionstamp(self._take(VERSIONSTAMP_BYTES))
         if code == NESTED:
             return self._nested(depth + 1)
         raise self.error(f"the type code {code:#04x} is not supported")
