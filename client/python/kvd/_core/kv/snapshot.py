@@ -95,8 +95,9 @@ class Snapshot:
         covered = start, end
         if len(rows) == limit:
             covered = (rows[-1].key, end) if reverse else (start, rows[-1].key + b"\0")
-        self.ranges.append(Condition.unchanged(*covered, self.timestamp))
-        self.requested_ranges.append((start or b"\0", end))
+        if (unchanged := Condition.unchanged(*covered, self.timestamp)) not in self.ranges[-1:]:
+            self.ranges.append(unchanged)
+            self.requested_ranges.append((start or b"\0", end))
         return rows, covered
 
     def was_current(self) -> bool:
