@@ -23,6 +23,7 @@ import subprocess
 import sys
 import time
 
+from scenario_mutants import SCENARIO_MUTANTS
 from standby_mutants import STANDBY_MUTANTS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -53,7 +54,7 @@ TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "
 # The CTest tests that mutants name, and the build targets of each.
 TESTS = {"layers_test": "server_tests", "sql_differential_test": "run_sql kvd kvctl kvd-worker",
          "sql_golden_test": "run_sql", "sql_skew_test": "run_sql", "backup_test": "kvd kvctl",
-         "partial_restore_test": "kvd kvctl kvd-worker"}
+         "partial_restore_test": "kvd kvctl kvd-worker", **dict.fromkeys(SCENARIO_MUTANTS, "sim_tests")}
 
 # name, file, original code, mutated code. More pairs may follow, in this file or with a tuple of one file for each.
 MUTANTS = [
@@ -189,7 +190,7 @@ MUTANTS = [
     ("entries in one batch do not see each other", "server/group/applier.cc",
      "if (replica_.unwritten && handler.Reads(*command) &&", "if (false && handler.Reads(*command) &&"),
     ("a key that a lock's end writes counts as untouched", "server/group/handlers/transaction_handler.cc",
-     "replica_.touched.Add(write.key);", "(void)write;"),
+     "replica_.touched.Add(write.ordered ? CompleteOrderedKey(write.key, step.at) : write.key);", "(void)write;"),
     ("a write over several groups counts as old before it is there", "server/group/handlers/transaction_handler.cc",
      "replica_.applied_times.NoteLate(step.at);", ""),
     ("an older version than the newest counts as unchanged", "server/group/group_reads.cc",
@@ -442,6 +443,7 @@ MUTANTS = [
 
 # Mutants in the same form, by the test that must detect them.
 TESTED_MUTANTS = {
+    **SCENARIO_MUTANTS,
     "layers_test": [
         ("layers: a range tombstone sees hidden versions", "server/storage/layers/layered_view.cc",
          "sources[0] = NewHidingIterator(base.NewIterator(options), hidden);",

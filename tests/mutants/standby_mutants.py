@@ -19,7 +19,4 @@ STANDBY_MUTANTS = [
     ("standby: a repeated copy keeps the history with its gap",
      "server/cluster/standby/replicator.cc",
      "record->round().snapshot() || !record->promotable()", "!record->promotable()"),
-    ("standby: hidden versions are deleted before the moves have ended",
-     "server/cluster/standby/role_driver.cc",
-     "operation.opened > hidden_at_ ||", "true ||"),
 ]
