@@ -44,7 +44,8 @@ TEST(ParsedRecords, RefusalsNameTheirCause) {
 }
 
 TEST(ParsedRecords, CollectionsCannotOverlap) {
-  for (const char* name : {"", "/", "a/i", "a/r/", "a/b/c"}) EXPECT_FALSE(Keys(name).CheckName().ok()) << name;
+  for (const char* name : {"", "/", "a/i", "a/r/", "a/b/c"})
+    EXPECT_FALSE(Keys(name).CheckName().ok()) << name;
   for (const char* name : {"r", "a/items", "a/"}) EXPECT_TRUE(Keys(name).CheckName().ok()) << name;
 }
 

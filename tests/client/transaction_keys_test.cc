@@ -46,8 +46,8 @@ class TransactionKeysTest : public testing::Test {
   std::vector<std::string> asked_;
   absl::Status failure_;
   TransactionKeys keys_{[this](const auto& keys) { return Read(keys); },
-[this](const ScanOptions& scan) { return ReadRange(scan); },
-[](const std::string&) { return KeyLifetime{.leased = true}; }};
+                        [this](const ScanOptions& scan) { return ReadRange(scan); },
+                        [](const std::string&) { return KeyLifetime{.leased = true}; }};
 };
 
 TEST_F(TransactionKeysTest, ReadsAreAskedForOnceAndBecomeConditions) {

@@ -18,7 +18,8 @@ struct ModelKey {
     if (op.type == Type::kDelete) *this = {};
     if (op.type == Type::kAppend) value = value.value_or("") + op.value;
     if (op.type == Type::kIncrementWithTtl && !value) ttl_ms = millis;
-    if (op.type == Type::kIncrement || op.type == Type::kIncrementWithTtl) value = std::to_string(std::stoll(value.value_or("0")) + op.delta);
+    if (op.type == Type::kIncrement || op.type == Type::kIncrementWithTtl)
+      value = std::to_string(std::stoll(value.value_or("0")) + op.delta);
     if (op.type == Type::kSetTtl && value) ttl_ms = millis;
     if (op.type == Type::kExtendTtl && ttl_ms != 0) ttl_ms += millis;
     if (op.type == Type::kRemoveTtl) ttl_ms = 0;
@@ -42,9 +43,14 @@ absl::Status AddToTransaction(Transaction& t, const Operation& op) {
 // Each digit of `steps` selects a write, a get (8) or nothing (9).
 void CheckTtlSteps(ModelKey stored, const std::string& steps) {
   using std::chrono::milliseconds;
-  const Operation writes[] = {Operation::Put("k", "7"), Operation::Delete("k"), Operation::Append("k", "3"), Operation::Increment("k", 2),
-      Operation::IncrementWithTtl("k", 5, milliseconds(10)), Operation::SetTtl("k", milliseconds(100)),
-      Operation::ExtendTtl("k", milliseconds(1'000)), Operation::RemoveTtl("k")};
+  const Operation writes[] = {Operation::Put("k", "7"),
+                              Operation::Delete("k"),
+                              Operation::Append("k", "3"),
+                              Operation::Increment("k", 2),
+                              Operation::IncrementWithTtl("k", 5, milliseconds(10)),
+                              Operation::SetTtl("k", milliseconds(100)),
+                              Operation::ExtendTtl("k", milliseconds(1'000)),
+                              Operation::RemoveTtl("k")};
   std::vector<std::optional<Value>> values(1);
   if (stored.value) values[0] = Value{.bytes = *stored.value, .version = 1};
   TransactionKeys t([&](const auto&) { return values; }, nullptr,
@@ -71,7 +77,8 @@ TEST(TransactionTtl, AllSequencesOfUpToFourStepsMatchTheModel) {
   for (const ModelKey& stored : {ModelKey(), ModelKey{"1", 0}, ModelKey{"1", 10'000}}) {
     for (int steps = 90'000; steps <= 99'999; ++steps) {
       ASSERT_NO_FATAL_FAILURE(CheckTtlSteps(stored, std::to_string(steps)))
-          << "steps " << steps << " on " << stored.value.value_or("nothing") << ", TTL " << stored.ttl_ms;
+          << "steps " << steps << " on " << stored.value.value_or("nothing") << ", TTL "
+          << stored.ttl_ms;
     }
   }
 }

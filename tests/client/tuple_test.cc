@@ -14,10 +14,45 @@ namespace {
 using std::string_literals::operator""s;
 
 Tuple Ascending() {
-  return {nullptr, Bytes{""}, Bytes{"\0"s}, Bytes{"\0\xff"s}, Bytes{"\xff"}, "", "a", "a\0"s, "é", Nested{}, Nested{{nullptr, 1}}, Nested{{"a", Nested{}}},
-          BigInteger{true, std::string(255, '\1')}, BigInteger{true, std::string(9, '\1')}, BigInteger{true, std::string(8, '\xff')},
-          INT64_MIN, -256, -255, -1, 0, 1U, 255, size_t{256}, INT64_MAX, uint64_t{1} << 63, UINT64_MAX, BigInteger{false, std::string(9, '\1')},
-          -1.5F, 1.5F, -HUGE_VAL, -1.0, -0.0, 0.0, 5e-324, HUGE_VAL, false, true, Uuid{1}, Versionstamp{1}};
+  return {nullptr,
+          Bytes{""},
+          Bytes{"\0"s},
+          Bytes{"\0\xff"s},
+          Bytes{"\xff"},
+          "",
+          "a",
+          "a\0"s,
+          "é",
+          Nested{},
+          Nested{{nullptr, 1}},
+          Nested{{"a", Nested{}}},
+          BigInteger{true, std::string(255, '\1')},
+          BigInteger{true, std::string(9, '\1')},
+          BigInteger{true, std::string(8, '\xff')},
+          INT64_MIN,
+          -256,
+          -255,
+          -1,
+          0,
+          1U,
+          255,
+          size_t{256},
+          INT64_MAX,
+          uint64_t{1} << 63,
+          UINT64_MAX,
+          BigInteger{false, std::string(9, '\1')},
+          -1.5F,
+          1.5F,
+          -HUGE_VAL,
+          -1.0,
+          -0.0,
+          0.0,
+          5e-324,
+          HUGE_VAL,
+          false,
+          true,
+          Uuid{1},
+          Versionstamp{1}};
 }
 
 TEST(Tuples, PairsRoundTripAndSortByTheirElements) {
@@ -39,7 +74,8 @@ TEST(Tuples, PairsRoundTripAndSortByTheirElements) {
 TEST(Tuples, LongIntegersHaveALengthByte) {
   const std::string two_to_64 = "\1\0\0\0\0\0\0\0\0"s;
   const Tuple both = {BigInteger{false, two_to_64}, BigInteger{true, two_to_64}};
-  EXPECT_EQ(absl::BytesToHexString(Pack(both).value()), "1d090100000000000000000bf6feffffffffffffffff");
+  EXPECT_EQ(absl::BytesToHexString(Pack(both).value()),
+            "1d090100000000000000000bf6feffffffffffffffff");
   EXPECT_EQ(ToText(both), "(18446744073709551616, -18446744073709551616)");
   EXPECT_EQ(ToText(Unpack("\x1d\x08" + std::string(8, '\xff')).value()), "(18446744073709551615)");
 }
@@ -78,10 +114,12 @@ TEST(Tuples, MutatedKeysAreRefusedOrDecodeConsistently) {
 }
 
 TEST(Tuples, KvctlShowsKeysAndParsesJson) {
-  EXPECT_EQ(kvctl::TupleKeyText("users/" + Pack({2.0, "a\"\n", Bytes{"\xff"}, 1.5F}).value()), R"(users/(2.0, "a\"\x0a", b"\xff", float(1.5)))");
+  EXPECT_EQ(kvctl::TupleKeyText("users/" + Pack({2.0, "a\"\n", Bytes{"\xff"}, 1.5F}).value()),
+            R"(users/(2.0, "a\"\x0a", b"\xff", float(1.5)))");
   EXPECT_EQ(kvctl::TupleKeyText("users/'"), std::nullopt);
   EXPECT_EQ(kvctl::KeyForLine("a\2b", /*tuples=*/true), "a\\x02b");
-  EXPECT_EQ(ToText(kvctl::ParseJsonTuple(R"([null, [true, -1], 1e0, "x"])").value()), R"((null, (true, -1), 1.0, "x"))");
+  EXPECT_EQ(ToText(kvctl::ParseJsonTuple(R"([null, [true, -1], 1e0, "x"])").value()),
+            R"((null, (true, -1), 1.0, "x"))");
   for (const char* invalid : {"1", "[", "[{}]", "[18446744073709551616]"})
     EXPECT_FALSE(kvctl::ParseJsonTuple(invalid).ok()) << invalid;
 }

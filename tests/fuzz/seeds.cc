@@ -77,7 +77,8 @@ raft::Configuration ThreeVoters() {
 }
 
 void VocabularySeeds(const Seeds& seeds) {
-  seeds.Add("tuple", "nested", Pieces().Byte(5, 0, 0xff, 2, 0x61, 0).Byte(0, 0x13, 0xfe, 0x27).out());
+  seeds.Add("tuple", "nested",
+            Pieces().Byte(5, 0, 0xff, 2, 0x61, 0).Byte(0, 0x13, 0xfe, 0x27).out());
   std::string bytes;
   Writer w(&bytes);
   for (int step : {6, 0, 1, 2, 3, 4, 5}) w.Byte(static_cast<uint8_t>(step));

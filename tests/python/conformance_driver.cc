@@ -6,13 +6,13 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "kvd/collection.h"
-#include "kvd/mirror.h"
-#include "proto/foundation/encoding/hex.h"
 #include "kvd/bulk.h"
+#include "kvd/collection.h"
 #include "kvd/jobs.h"
+#include "kvd/mirror.h"
 #include "kvd/queue.h"
 #include "nlohmann/json.hpp"
+#include "proto/foundation/encoding/hex.h"
 #include "tests/check/dependency_cycles.h"
 
 namespace kvd {
@@ -55,8 +55,10 @@ std::vector<Operation> OperationsOf(const Json& list) {
   for (const Json& s : list) {
     if (s[0] == "put") operations.push_back(Operation::Put(s[1], s[2]));
     if (s[0] == "append") operations.push_back(Operation::Append(s[1], s[2]));
-    if (s[0] == "increment") operations.push_back(Operation::IncrementWithTtl(s[1], s[2], TtlOf(OptionsOf(s))));
-    if (s[0] == "put_ordered") operations.push_back(Operation::PutOrdered(s[1], s[2], TtlOf(OptionsOf(s))));
+    if (s[0] == "increment")
+      operations.push_back(Operation::IncrementWithTtl(s[1], s[2], TtlOf(OptionsOf(s))));
+    if (s[0] == "put_ordered")
+      operations.push_back(Operation::PutOrdered(s[1], s[2], TtlOf(OptionsOf(s))));
     if (s[0] == "set_ttl") operations.push_back(Operation::SetTtl(s[1], Millis(s[2])));
     if (s[0] == "extend_ttl") operations.push_back(Operation::ExtendTtl(s[1], Millis(s[2])));
     if (s[0] == "remove_ttl") operations.push_back(Operation::RemoveTtl(s[1]));
@@ -117,7 +119,8 @@ tuple::Element ElementOf(const Json& json) {
   const std::string text = json.front();
   if (json.contains("int")) return ElementOf(Json::parse(text));
   if (json.contains("double")) return std::bit_cast<double>(std::stoull(text, nullptr, 16));
-  if (json.contains("float")) return std::bit_cast<float>(static_cast<uint32_t>(std::stoul(text, nullptr, 16)));
+  if (json.contains("float"))
+    return std::bit_cast<float>(static_cast<uint32_t>(std::stoul(text, nullptr, 16)));
   const std::string bytes = FromHex(text).value();
   if (json.contains("bytes")) return tuple::Bytes{bytes};
   tuple::Uuid uuid;
@@ -135,10 +138,14 @@ Json JsonOf(const tuple::Element& e) {
   if (std::holds_alternative<std::nullptr_t>(e)) return nullptr;
   if (const auto* truth = std::get_if<bool>(&e)) return *truth;
   if (const auto* text = std::get_if<std::string>(&e)) return *text;
-  if (const auto* raw = std::get_if<tuple::Bytes>(&e)) return {{"bytes", absl::BytesToHexString(raw->bytes)}};
-  if (const auto* uuid = std::get_if<tuple::Uuid>(&e)) return {{"uuid", absl::BytesToHexString(std::string(uuid->begin(), uuid->end()))}};
-  if (const auto* real = std::get_if<float>(&e)) return {{"float", absl::StrCat(absl::Hex(std::bit_cast<uint32_t>(*real), absl::kZeroPad8))}};
-  if (const auto* real = std::get_if<double>(&e)) return {{"double", absl::StrCat(absl::Hex(std::bit_cast<uint64_t>(*real), absl::kZeroPad16))}};
+  if (const auto* raw = std::get_if<tuple::Bytes>(&e))
+    return {{"bytes", absl::BytesToHexString(raw->bytes)}};
+  if (const auto* uuid = std::get_if<tuple::Uuid>(&e))
+    return {{"uuid", absl::BytesToHexString(std::string(uuid->begin(), uuid->end()))}};
+  if (const auto* real = std::get_if<float>(&e))
+    return {{"float", absl::StrCat(absl::Hex(std::bit_cast<uint32_t>(*real), absl::kZeroPad8))}};
+  if (const auto* real = std::get_if<double>(&e))
+    return {{"double", absl::StrCat(absl::Hex(std::bit_cast<uint64_t>(*real), absl::kZeroPad16))}};
   if (const auto* nested = std::get_if<tuple::Nested>(&e)) {
     Json list = Json::array();
     for (const tuple::Element& element : nested->elements) list.push_back(JsonOf(element));
@@ -163,7 +170,8 @@ Json FindPages(const Collection& c, Transaction* t, const Json& s) {
   PageOptions page{.limit = options.value("limit", 100U), .reverse = options.contains("reverse")};
   Json pages;
   do {
-    RecordPage found = Ok(t ? c.FindIn(*t, Text(s[2]), query, page) : c.Find(Text(s[2]), query, page));
+    RecordPage found =
+        Ok(t ? c.FindIn(*t, Text(s[2]), query, page) : c.Find(Text(s[2]), query, page));
     pages.push_back(IdsOf(found));
     page.page_token = found.next_page_token;
   } while (!page.page_token.empty());
@@ -171,7 +179,8 @@ Json FindPages(const Collection& c, Transaction* t, const Json& s) {
 }
 
 bool IsCollectionStep(const std::string& name) {
-  return name.starts_with("record") || name.ends_with("_index") || name == "find" || name == "verify";
+  return name.starts_with("record") || name.ends_with("_index") || name == "find" ||
+         name == "verify";
 }
 
 // `t` may be null.
@@ -214,12 +223,14 @@ class Driver {
     if (s[0] == "bulk") return BulkWrite(s[1], s[2]);
     if (s[0] == "job") return RunJob(s[1]);
     if (s[0] == "check") return CheckHistory(s[1]);
-    if (s[0] == "put_ordered") return Ok(db_->PutOrdered(Text(s[1]), Text(s[2]), WriteOf(options))).key;
+    if (s[0] == "put_ordered")
+      return Ok(db_->PutOrdered(Text(s[1]), Text(s[2]), WriteOf(options))).key;
     if (Text(s[0]).ends_with("ttl")) return TtlStep(s, Text(s[1]));
     if (s[0] == "scan_page") return ScanPage(s, options);
     if (s[0] == "values" || s[0] == "mirrored" || s[0] == "peek") return List(s, Text(s[1]));
     if (s[0] == "pack") return absl::BytesToHexString(Ok(tuple::Pack(TupleOf(s[1]))));
-    if (s[0] == "unpack") return JsonOf(tuple::Nested{Ok(tuple::Unpack(FromHex(Text(s[1])).value()))});
+    if (s[0] == "unpack")
+      return JsonOf(tuple::Nested{Ok(tuple::Unpack(FromHex(Text(s[1])).value()))});
     if (s[0] == "take_batch") return TakeBatch(s[1], Queue(s[2]), Millis(s[3]));
     if (IsCollectionStep(s[0])) return CollectionStep(db_.get(), nullptr, s);
     return Coordinate(s, Text(s[1]), options);
@@ -229,7 +240,8 @@ class Driver {
   Json Coordinate(const Json& s, const std::string& name, const Json& options) {
     if (s[0] == "watch")
       return (watchers_[name] = db_->Watch({.start = "a", .after = s[2]})) != nullptr;
-    if (s[0] == "mirror") return (mirrors_[name] = Ok(Mirror::Open(db_.get(), Text(s[2])))) != nullptr;
+    if (s[0] == "mirror")
+      return (mirrors_[name] = Ok(Mirror::Open(db_.get(), Text(s[2])))) != nullptr;
     if (s[0] == "lease") return (leases_[name] = Ok(db_->Grant({.ttl = kLong})))->id();
     if (s[0] == "revoke") return Ok(leases_.at(name)->Revoke());
     if (s[0] == "release") return Ok(locks_.at(name)->Release());
@@ -264,7 +276,8 @@ class Driver {
     if (s[0] == "remove_ttl") return Ok(db_->RemoveTtl(key)).existed;
     std::optional<milliseconds> ttl = Ok(db_->Ttl(key));
     if (!ttl) return "missing";
-    return ttl == milliseconds::max() ? Json() : Json(std::chrono::round<std::chrono::hours>(*ttl).count());
+    return ttl == milliseconds::max() ? Json()
+                                      : Json(std::chrono::round<std::chrono::hours>(*ttl).count());
   }
 
   Json ScanPage(const Json& s, const Json& options) {
@@ -280,10 +293,12 @@ class Driver {
     if (s[0] == "values") {
       for (const Json& row : ReadRows({"scan", "", ""}, {{"prefix", name}})) list.push_back(row[1]);
     } else if (s[0] == "peek") {
-      for (const auto& [id, value] : Ok(Queue(name).Peek(s[2]))) list.push_back(Json::array({id, value}));
+      for (const auto& [id, value] : Ok(Queue(name).Peek(s[2])))
+        list.push_back(Json::array({id, value}));
     } else {
       Ok(mirrors_.at(name)->WaitFor(s[2], kLong));
-      for (const auto& [key, value] : Ok(mirrors_.at(name)->Items())) list.push_back(Json::array({key, value.bytes}));
+      for (const auto& [key, value] : Ok(mirrors_.at(name)->Items()))
+        list.push_back(Json::array({key, value.bytes}));
     }
     return list;
   }
@@ -328,10 +343,10 @@ class Driver {
       for (const auto& value : Ok(db_->MultiGet(s[1]))) rows.push_back(ToJson(value));
     } else if (s[0] == "scan") {
       ScanOptions range{.start = s[1],
-                             .end = s[2],
-                             .limit = options.value("limit", 0U),
-                             .reverse = options.contains("reverse"),
-                             .read = ReadOf(options)};
+                        .end = s[2],
+                        .limit = options.value("limit", 0U),
+                        .reverse = options.contains("reverse"),
+                        .read = ReadOf(options)};
       auto scan = db_->Scan(range.WithPrefix(options.value("prefix", "")));
       while (scan->Next()) rows.push_back(Json::array({scan->key(), scan->value().bytes}));
       Ok(scan->status());
@@ -348,11 +363,15 @@ class Driver {
     const Json options = OptionsOf(s);
     const std::string key = s[1];
     if (s[0] == "get") reads->push_back(Ok(t.Get(key)).value());
-    if (s[0] == "scan") reads->push_back(Ok(options.contains("reverse") ? t.ScanReverse(key, Text(s[2]), s[3]) : t.Scan(key, Text(s[2]), s[3])));
+    if (s[0] == "scan")
+      reads->push_back(Ok(options.contains("reverse") ? t.ScanReverse(key, Text(s[2]), s[3])
+                                                      : t.Scan(key, Text(s[2]), s[3])));
     if (s[0] == "increment_all") reads->push_back(IncrementAll(t, key, s[2]));
     if (s[0] == "delete") t.Delete(key);
     if (s[0] == "append") Ok(t.Append(key, Text(s[2])));
-    if (s[0] == "increment") Ok(options.contains("ttl") ? t.IncrementWithTtl(key, s[2], TtlOf(options)) : t.Increment(key, s[2]));
+    if (s[0] == "increment")
+      Ok(options.contains("ttl") ? t.IncrementWithTtl(key, s[2], TtlOf(options))
+                                 : t.Increment(key, s[2]));
     if (s[0] == "set_ttl") Ok(t.SetTtl(key, Millis(s[2])));
     if (s[0] == "extend_ttl") Ok(t.ExtendTtl(key, Millis(s[2])));
     if (s[0] == "remove_ttl") Ok(t.RemoveTtl(key));
@@ -376,7 +395,8 @@ class Driver {
       if (!options.contains("timestamp")) return absl::OkStatus();
       return t.OnCommit([&](uint64_t timestamp) { result = timestamp; });
     }));
-    return options.contains("ordered_key") ? Json(ordered_keys_.at(options["ordered_key"])) : result;
+    return options.contains("ordered_key") ? Json(ordered_keys_.at(options["ordered_key"]))
+                                           : result;
   }
 
   Json BulkWrite(const Json& rows, bool replace) {

@@ -196,7 +196,10 @@ TEST_F(ClientCalls, TheLongestDeadlineAndTtlStandForNone) {
 
 TEST_F(ClientCalls, BatchesReturnTheirOrderedKeys) {
   for (bool atomic : {true, false}) {
-    auto batch = client_->BatchOrdered({Operation::PutOrdered("log/", "1"), Operation::Put("plain", ""), Operation::PutOrdered("log/", "2")}, {.atomic = atomic});
+    auto batch =
+        client_->BatchOrdered({Operation::PutOrdered("log/", "1"), Operation::Put("plain", ""),
+                               Operation::PutOrdered("log/", "2")},
+                              {.atomic = atomic});
     ASSERT_TRUE(batch.ok()) << batch.status();
     ASSERT_EQ(batch->keys.size(), 2u);
     EXPECT_LT(batch->keys[0], batch->keys[1]);
