@@ -85,7 +85,7 @@ kvd_folder(tools/targets DEPS kvd_client_tools_backup)
 # Reads the versions of keys, compares a range at two timestamps, and reverts it.
 kvd_folder(tools/history
   DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types absl::flat_hash_set
-  PRIVATE_DEPS kvd_client_lib_kv)
+  PRIVATE_DEPS kvd_client_lib_collection kvd_client_lib_kv)
 
 # Reads CSV, JSON and text files.
 kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)
@@ -115,7 +115,7 @@ kvd_folder(kvctl/cluster DEPS kvd_client_kvctl_common PRIVATE_DEPS kvd_client_kv
 # Commands for import and export.
 kvd_folder(kvctl/transfer
   DEPS kvd_client_kvctl_common kvd_client_kvctl_text kvd_client_tools_file_import
-  PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
+  PRIVATE_DEPS kvd_client_lib_collection kvd_client_lib_kv kvd_client_tools_etcd_import)
 
 # Commands for jobs and SQL.
 kvd_folder(kvctl/jobs
@@ -139,7 +139,7 @@ kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_t
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
   PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup
-    kvd_client_tools_history)
+    kvd_client_tools_history kvd_client_lib_collection)
 
 # The command line and the shell.
 kvd_folder(kvctl MAIN main.cc

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/items/items.h"
+#include "proto/items/request_id.h"
 #include "proto/types/error.h"
-#include "proto/types/request_id.h"
 #include "server/request/txn.h"
 
 namespace kvd::service {

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "absl/strings/escaping.h"
-#include "client/kvctl/text/tuple_text.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "gtest/gtest.h"
 #include "proto/types/key_range.h"
 

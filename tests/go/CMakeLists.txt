@@ -1,4 +1,4 @@
-# The Go client: docs/internals/go-client.md.
+# The Go client: docs/internals/clients/go-client.md.
 set(MODULE ${PROJECT_SOURCE_DIR}/client/go)
 set(DRIVER ${CMAKE_CURRENT_BINARY_DIR}/conformance_driver)
 file(GLOB_RECURSE GO_SOURCES CONFIGURE_DEPENDS ${MODULE}/*.go driver/*.go)

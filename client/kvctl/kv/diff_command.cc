@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/tuple_text.h"
 #include "client/tools/history/diff.h"
 #include "proto/types/timestamp_text.h"
 

@@ -4,8 +4,8 @@
 #include "absl/strings/escaping.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/tuple_text.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "proto/types/page_token.h"
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/tuple_text.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -1,8 +1,8 @@
 // tuple pack, tuple unpack.
 #include "absl/strings/escaping.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/tuple_text.h"
 #include "proto/foundation/encoding/hex.h"
 
 namespace kvd::kvctl {

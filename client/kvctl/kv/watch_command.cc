@@ -9,8 +9,8 @@
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/change_files.h"
 #include "client/kvctl/kv/kv_commands.h"
+#include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
-#include "client/kvctl/text/tuple_text.h"
 #include "client/lib/connection/time_max.h"
 #include "proto/types/key_range.h"
 

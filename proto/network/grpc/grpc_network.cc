@@ -6,10 +6,10 @@
 
 #include "proto/foundation/base/limits.h"
 #include "proto/items/items.h"
+#include "proto/items/request_id.h"
 #include "proto/items/seal.h"
 #include "proto/network/queue_progress.h"
 #include "proto/types/error.h"
-#include "proto/types/request_id.h"
 
 namespace kvd::client {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/check.h"
-#include "proto/types/request_id.h"
+#include "proto/items/request_id.h"
 #include "server/daemon/identity/ending.h"
 #include "server/datadir/number_file.h"
 #include "server/datadir/state_files.h"

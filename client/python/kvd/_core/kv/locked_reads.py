@@ -1,7 +1,7 @@
 """Lets a read-only transaction finish although its keys keep changing.
 
 A commit evaluates all its conditions at one timestamp, even if one fails. A retry that reads only
-those keys, at that timestamp, needs no further commit (docs/internals/client.md)."""
+those keys, at that timestamp, needs no further commit (docs/internals/clients/client.md)."""
 from collections.abc import Iterable
 from os.path import commonprefix
 

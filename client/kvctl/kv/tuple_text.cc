@@ -1,4 +1,4 @@
-#include "client/kvctl/text/tuple_text.h"
+#include "client/kvctl/kv/tuple_text.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
