@@ -55,7 +55,8 @@ TEST(StandbyScenario, AMoveBringsBackNoDiscardedVersion) {
   v1::ChangeStandbyRequest request;
   request.mutable_follow()->set_discard(true);
   request.mutable_follow()->add_addresses(primary.PeerAddresses().front());
-  ASSERT_TRUE(standby.Ask(request).ok());
+  request.mutable_follow()->set_history_percent(100);
+  ASSERT_EQ(standby.Ask(request).status(), absl::OkStatus());
   auto hides = [&] { return world.Leader()->node().standby()->record().role().hidden_upto() != 0; };
   ASSERT_TRUE(world.Await(hides));
   world.Await([&] { return !hides(); }, std::chrono::seconds(1));

@@ -49,7 +49,10 @@ class OrderedLog : public ExtraWork {
     Random& random = loop_.random();
     if (pending_ < 6) Append();
     if (random.Chance(0.3)) ReadTail();
-    if (random.Chance(0.04)) world_.Reshape(random, last_key_);
+    if (random.Chance(0.04)) {
+      const OutsideOfLoops as_an_operator;
+      world_.Reshape(random, last_key_);
+    }
     timer_ = loop_.After(milliseconds(random.Between(1, 40)), [this] {
       auto fired = std::move(timer_);
       Next();
