@@ -52,13 +52,16 @@ std::vector<Item> AllKinds() {
 }
 
 // Gives each field that is a key one of its own, however deep it lies. Conditions ask for a key
-// that is missing, operations of a batch are of the last type that there is.
+// that is missing, operations of a batch are increments.
 void FillKeys(Message* message, std::set<std::string>* keys) {
   const auto* reflection = message->GetReflection();
   for (int i = 0; i < message->GetDescriptor()->field_count(); ++i) {
     const FieldDescriptor* field = message->GetDescriptor()->field(i);
     bool nested = field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE;
     if (field->name() == "header") continue;
+    if (nested && message->GetDescriptor()->name() == "BatchOperation" &&
+        field->name() != "increment")
+      continue;
     if (nested && field->is_repeated()) {
       for (int n = 0; n < 2; ++n) FillKeys(reflection->AddMessage(message, field), keys);
     } else if (nested) {
