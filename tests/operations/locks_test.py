@@ -110,8 +110,10 @@ class Locks(unittest.TestCase):
         self.ctl("delete", holder.key)
         self.assertEqual(holder.kvctl.wait(30), 5)
         self.assertFalse(runs(holder.pids[0]))
-        self.assertIn("was lost", self.ctl("lock", "brief", *self.cluster.kvctl(), "delete",
-                                           "--prefix", "brief", code=5))
+        # The loss can be noticed, and the command signalled, before the delete has exited.
+        succeed = ("--", "sh", "-c", 'trap "" TERM; "$@"; exit 0', "sh")
+        self.assertIn("was lost", self.ctl("lock", "brief", *succeed, *self.cluster.kvctl(),
+                                           "delete", "--prefix", "brief", code=5))
 
     def test_the_command_dies_with_kvctl(self):
         for n, kill in enumerate((os.kill, os.killpg)):
