@@ -198,9 +198,8 @@ void NodeStore::StartNode() {
     knows_old_copy_ = true;
     throw SimCrash();
   };
-  p.node->on_second_copy = [] {
-    KVD_CHECK_MSG(false, "the only process of a store was taken for a second one");
-  };
+  // Messages can be later than kLateMessagesMax here. The daemon then exits, and is restarted.
+  p.node->on_second_copy = [] { throw SimCrash(); };
   p.node->on_identity = [this](const ClusterIdentity& now) { identity_ = now; };
   p.node->on_routing = [this] { known_ = process_->node->Known(); };
   absl::Status started =
