@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/thread_worker.h"
 #include "proto/types/error.h"
 #include "server/auth/rules.h"
@@ -27,12 +28,9 @@ BulkRequest BulkRequestOf(const Peer& peer) {
 // A group refuses rows slightly before its disk counts as low, which would end the undo window.
 absl::Status WithSpaceAdvice(const absl::Status& status) {
   if (InfoOf(status).kind != ErrorKind::kDiskFull) return status;
-  absl::Status advised(status.code(), absl::StrCat(status.message(),
-                                                   " (deleted ranges keep their space during the "
-                                                   "undo window: see the setting undo-window-s)"));
-  status.ForEachPayload(
-      [&](auto url, const absl::Cord& payload) { advised.SetPayload(url, payload); });
-  return advised;
+  return WithMessage(status, absl::StrCat(status.message(),
+                                          " (deleted ranges keep their space during the "
+                                          "undo window: see the setting undo-window-s)"));
 }
 
 }  // namespace

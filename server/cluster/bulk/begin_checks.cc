@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/etcd_keyspace.h"
@@ -54,12 +55,8 @@ absl::Status ClipRange(const std::string& field, const std::string& previous_end
 absl::Status WithUndoAdvice(const absl::Status& full, const shardctrler::State& cluster) {
   uint64_t window = cluster.settings()[shardctrler::Setting::kUndoWindowSeconds];
   if (window == 0) return full;
-  absl::Status advised(
-      full.code(), absl::StrCat(full.message(), " (deleted ranges keep their space for ", window,
-                                " s: see the setting undo-window-s)"));
-  full.ForEachPayload(
-      [&](auto url, const absl::Cord& payload) { advised.SetPayload(url, payload); });
-  return advised;
+  return WithMessage(full, absl::StrCat(full.message(), " (deleted ranges keep their space for ",
+                                        window, " s: see the setting undo-window-s)"));
 }
 
 // Assumes that the rows spread evenly over the groups. A replica holds them twice until it has
