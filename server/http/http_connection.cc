@@ -45,6 +45,20 @@ void HttpConnection::Close() {
   context_->on_change(this);
 }
 
+void HttpConnection::Shed() {
+  if (state_ != State::kReading || !output_.empty() || reader_.body_bytes().value_or(0) == 0)
+    return Close();
+  reader_.Discard();
+  framing_ = {};
+  Respond({.code = 503,
+           .content_type = kHttpTextType,
+           .body = absl::StrCat(
+               "The requests and responses in transit exceed this port's limit of ",
+               context_->limits.buffered_bytes_max, " bytes. Send this request again.\n"),
+           .fields = {{"Retry-After", "1"}}});
+  Advance();
+}
+
 void HttpConnection::ProduceOutput() {
   do {
     if (state_ == State::kResponded) {

@@ -39,6 +39,8 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   void Advance();
   // Also cancels the task.
   void Close();
+  // Frees the buffers. A client that is sending a body gets a 503; any other is disconnected.
+  void Shed();
 
   bool closed() const { return state_ == State::kClosed; }
   // Of an incomplete request and of unsent output.

@@ -22,7 +22,7 @@ struct HttpLimits {
   // Unset: request bodies are ignored, and each connection serves only one request.
   std::optional<size_t> body_bytes_max;
   // Incomplete requests and unsent responses of all connections together. Above it, the server
-  // closes the connections that have made no progress for the longest time.
+  // sheds the connections that have made no progress for the longest time.
   size_t buffered_bytes_max = SIZE_MAX;
 
   Timeout first_request_timeout = kNoTimeout;  // includes the TLS handshake

@@ -88,7 +88,7 @@ void HttpServer::ShedLoad(const HttpConnection* spared) {
         slowest = entry.connection;
     }
     if (slowest == nullptr) return;
-    slowest->Close();
+    slowest->Shed();
   }
 }
 

@@ -134,6 +134,11 @@ HttpRequest HttpRequestReader::Take() {
   return request;
 }
 
+void HttpRequestReader::Discard() {
+  std::string().swap(input_);
+  std::string().swap(message_->body);
+}
+
 std::optional<size_t> HttpRequestReader::body_bytes() const {
   if (!message_->parser.is_header_done()) return std::nullopt;
   return message_->body.size();

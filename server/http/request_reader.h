@@ -31,6 +31,9 @@ class HttpRequestReader {
   HttpFraming framing() const;
   HttpRequest Take();
 
+  // Frees the incomplete request. The reader is unusable afterwards.
+  void Discard();
+
   size_t unparsed_bytes() const { return input_.size(); }
   // The size of the body so far. Unset while the header is incomplete.
   std::optional<size_t> body_bytes() const;

@@ -356,11 +356,15 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadPausesItsStreamAndIsDisconnected) {
   close(fd);
 }
 
-TEST_F(HttpServerTest, AFullBufferClosesTheSlowestConnection) {
+TEST_F(HttpServerTest, AFullBufferRefusesTheSlowestUpload) {
   ServeTasks({.buffered_bytes_max = 50'000});
   std::string begun = "POST / HTTP/1.1\r\nContent-Length: 50000\r\n\r\n" + std::string(40'000, 'x');
   pollfd both[] = {{Connect(begun), POLLIN, 0}, {Connect(begun), POLLIN, 0}};
-  EXPECT_EQ(poll(both, 2, 60'000), 1);
+  ASSERT_EQ(poll(both, 2, 60'000), 1);
+  if (both[0].revents == 0) std::swap(both[0], both[1]);
+  EXPECT_THAT(ReadThrough(both[0].fd, "again.\n"),
+              testing::AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Retry-After: 1"),
+                             HasSubstr("limit of 50000 bytes")));
   for (const pollfd& one : both) close(one.fd);
 }
 
