@@ -98,7 +98,8 @@ TEST(TxnScript, NamesTheLineThatIsWrong) {
            {"if a == 1", "unknown operator: =="},
            {"if a missing x", "missing takes no value"},
            {"incr a x", "x is not an integer"},
-           {"set-ttl a 5s", "5s is not a number of milliseconds"},
+           {"set-ttl a 5s", "5s is not a positive number of milliseconds"},
+           {"incr a 1 0", "0 is not a positive number of milliseconds"},
            {"set a b", "unknown statement: set"}}) {
     EXPECT_THAT(std::string(ParseTxn(text).status().message()), HasSubstr(why)) << text;
   }

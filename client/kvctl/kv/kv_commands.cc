@@ -131,8 +131,12 @@ void AddIncr(CLI::App& app, Context& context, int* exit_code) {
       app.add_subcommand("incr", "Add to a decimal counter; a missing key counts as 0");
   command->add_option("key", *key, "The key")->required();
   command->add_option("delta", *delta, "The amount to add")->capture_default_str();
-  command->add_option("--ttl-ms", *ttl_ms, "Time to live in milliseconds, if this creates the key");
-  command->callback([&context, key, delta, ttl_ms, exit_code] {
+  const CLI::Option* ttl = command->add_option(
+      "--ttl-ms", *ttl_ms, "Time to live in milliseconds, if this creates the key");
+  command->callback([&context, key, delta, ttl_ms, ttl, exit_code] {
+    if (ttl->count() > 0 && *ttl_ms == 0)
+      throw Failure{absl::InvalidArgumentError(
+          "--ttl-ms is 0, it must be at least 1; omit it for a permanent key")};
     WriteOptions options{.ttl = std::chrono::milliseconds(*ttl_ms)};
     auto result =
         OrFail(OrFail(context.client())->Increment(OrFail(context.Bytes(*key)), *delta, options));

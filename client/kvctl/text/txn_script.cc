@@ -75,9 +75,10 @@ absl::StatusOr<TxnOperation> ParseOperation(const Words& words) {
   if (words[0] == "incr" && given >= 2 && !absl::SimpleAtoi(words[2], &operation.delta))
     return absl::InvalidArgumentError(absl::StrCat("incr: ", words[2], " is not an integer"));
   if (size_t at = known->ttl_word;
-      at != 0 && at <= given && !absl::SimpleAtoi(words[at], &operation.ttl_ms))
+      at != 0 && at <= given &&
+      (!absl::SimpleAtoi(words[at], &operation.ttl_ms) || operation.ttl_ms < 1))
     return absl::InvalidArgumentError(
-        absl::StrCat(words[0], ": ", words[at], " is not a number of milliseconds"));
+        absl::StrCat(words[0], ": ", words[at], " is not a positive number of milliseconds"));
   return operation;
 }
 
