@@ -201,3 +201,14 @@ def test_a_collection_does_not_hide_a_table(tmp_path):
         db.collection("t").create_index("n")
         with pytest.raises(kvd.InvalidArgument, match="both a table and a collection"):
             db.sql("SELECT count(*) FROM t").all()
+
+
+def test_kvctl_lists_nested_collections(db, kvctl):
+    names = ["a", "a-b", "a/j", "a/j/k", "a/s", "z"]
+    for name in names:
+        db.collection(name).create_index("n", ["n"])
+        db.collection(name).put("x/.collection", {"n": 1})
+    db.batch(kvd.Operation.put(f"a/k{n}", "") for n in range(5000))
+    assert kvctl("collection", "list").split() == names
+    assert json.loads(kvctl("-o", "json", "collection", "list", "a/j")) == {
+        "collections": ["a/j", "a/j/k"]}

@@ -1,10 +1,11 @@
-// collection show, create-index, drop-index, verify and repair.
+// collection list, show, create-index, drop-index, verify and repair.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/restore_checks.h"
 #include "client/lib/collection/definition.h"
+#include "client/lib/collection/list.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -12,6 +13,15 @@ namespace {
 std::string JsonTextArray(const std::vector<std::string>& texts) {
   auto quote = [](std::string* out, const std::string& text) { *out += JsonText(text); };
   return absl::StrCat("[", absl::StrJoin(texts, ", ", quote), "]");
+}
+
+void ListCollections(Context& context, const std::string& prefix) {
+  std::vector<std::string> names = OrFail(collection::List(OrFail(context.client()), prefix));
+  if (context.json()) {
+    std::cout << "{\"collections\": " << JsonTextArray(names) << "}\n";
+    return;
+  }
+  for (const std::string& name : names) std::cout << Escape(name) << "\n";
 }
 
 void ShowCollection(Context& context, const std::string& name) {
@@ -81,6 +91,11 @@ void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code) {
   CLI::App* group =
       app.add_subcommand("collection", "Manage JSON records and their secondary indexes");
   group->require_subcommand(1);
+  auto prefix = std::make_shared<std::string>();
+  CLI::App* list =
+      group->add_subcommand("list", "List the collections; scans all keys outside of them");
+  list->add_option("prefix", *prefix, "Only names that start with this");
+  list->callback([&context, prefix] { ListCollections(context, OrFail(context.Bytes(*prefix))); });
   auto add = std::bind_front(AddCollectionCommand, group, std::ref(context));
   add("show", "Show the indexes, and count the records",
       [&context](const Collection& records) { ShowCollection(context, records.name()); });
