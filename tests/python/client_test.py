@@ -244,9 +244,11 @@ def test_a_bulk_change_refuses_another_cluster(db, kvd_store):
     assert db.get("k") == b"v"
 
 
-def test_a_stream_as_the_first_call_fixes_the_cluster(db, kvd_store):
+@pytest.mark.parametrize("call", [lambda db: list(db.scan("k")), lambda db: db.status(),
+                                  lambda db: db.sql("SELECT 1").all()])
+def test_any_first_call_fixes_the_cluster(db, kvd_store, call):
     with kvd.connect(kvd_store.address) as other:
-        list(other.scan("k"))
+        call(other)
         assert other._core._session.cluster_id == db.status()["cluster_id"]
 
 

@@ -49,7 +49,11 @@ std::unique_ptr<Watcher> ClientImpl::Watch(const WatchOptions& options, Watcher:
   std::call_once(watches_started_,
                  [this] { watches_ = std::make_shared<WatchThread>(options_, security_); });
   uint64_t cluster_id = options_.cluster_id;
-  auto read_cluster_id = [&] { cluster_id = thread_->session()->cluster().value(); };
+  auto read_cluster_id = [&] {
+    cluster_id = thread_->session()->cluster().value();
+    // The response fixes the cluster ID of a client that only watches.
+    if (cluster_id == 0) thread_->session()->DiscoverStores();
+  };
   // A callback is already on the session's thread.
   thread_->CheckMayWait("Watch").ok() ? (void)thread_->Run(read_cluster_id) : read_cluster_id();
   WatchThread::Watch watch = watches_->Start(options, cluster_id);

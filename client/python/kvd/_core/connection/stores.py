@@ -43,7 +43,9 @@ class Stores:
                                    "header": {"cluster_id": self.cluster_id}})
         try:
             target = await self.login.target(address, timeout)
-            self.routing.note_located((await self.io.exchange(target, item, timeout)).locate)
+            located = (await self.io.exchange(target, item, timeout)).locate
+            self.cluster_id = self.cluster_id or located.header.cluster_id
+            self.routing.note_located(located)
         except Failure as failure:
             self.routing.note_failure(address, self.io.now(), failure.lost)
         self._located_at = self.io.now()
@@ -66,12 +68,13 @@ class Stores:
 
     async def _check_store(self, target: Target, probe: Message, timeout: float) -> None:
         try:
-            refusal = Failure.of((await self.io.exchange(target, probe, timeout)).error)
+            result = await self.io.exchange(target, probe, timeout)
         except Failure as failure:
             raise Failure(failure.code, str(failure), lost=failure.lost,
                           sent=not failure.lost) from None
-        if refusal.kind == "wrong_cluster":
+        if (refusal := Failure.of(result.error)).kind == "wrong_cluster":
             raise refusal
+        self.cluster_id = self.cluster_id or result.locate.header.cluster_id
 
     async def call(self, method: str, request: Message, *, takes: float = 2.0,
                    timeout: Duration | None = None, changes: bool = False) -> Message:
