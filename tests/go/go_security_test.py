@@ -30,6 +30,10 @@ def test_the_client_follows_its_password_file(cluster: Cluster, monkeypatch: pyt
     security_test.test_a_client_follows_its_password_file(cluster, monkeypatch, tmp_path, go)
 
 
+def test_a_forbidden_dead_letter_queue_blocks_no_item(cluster: Cluster) -> None:
+    security_test.test_a_forbidden_dead_letter_queue_blocks_no_item(cluster, go)
+
+
 def test_a_certificate_names_the_user(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("KVD_USER")
     monkeypatch.delenv("KVD_PASSWORD_FILE")

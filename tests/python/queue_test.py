@@ -28,7 +28,23 @@ def test_workers_make_progress_although_they_all_evict_each_other(db, kvd_store,
     assert requests < 6 * 36
 
 
-def test_dead_waiters_are_evicted(db):
+def test_a_burst_is_not_passed_from_neighbour_to_neighbour(db, monkeypatch):
+    monkeypatch.setattr(queue_line, "STALLED_SECONDS", math.inf)
+    monkeypatch.setattr(entries, "READ_AGAIN_SECONDS", 600)
+    frozen = [f"q!?{n:016}" for n in range(queue_line.STRIDE)]
+    for key in frozen:
+        db.put(key, "1")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        taking = pool.submit(db.queue("q").take, wait=120, ttl=120)
+        until(lambda: db.count("q!?") > len(frozen))
+        ids = db.transact(lambda txn: [db.queue("q").push_in(txn, "") for _ in frozen])
+        db.delete(frozen[0])
+        with taking.result(60) as work:
+            assert work.id == ids[-1]
+
+
+def test_dead_waiters_are_evicted(db, monkeypatch):
+    monkeypatch.setattr(entries, "READ_AGAIN_SECONDS", 0.1)
     for n in range(64):
         db.put(f"q!?{n:016}", "1")
     db.queue("q").push("item")

@@ -80,6 +80,24 @@ def test_a_client_follows_its_password_file(cluster, monkeypatch, tmp_path, clie
         assert execute("increment", f"app/{user}", 1) == 3
 
 
+@pytest.mark.parametrize("client", [blocking, cpp])
+def test_a_forbidden_dead_letter_queue_blocks_no_item(cluster, client):
+    name = f"limited-{client.__name__}"
+    cluster.ctl("role", "grant", "app", "read,write", "--range", name, f"{name}/A", env={})
+    with client(cluster.address()) as execute:
+        for value in ("failed", "next"):
+            id = execute("push", name, value, 0)
+            if value == "failed":
+                execute("put", f"{name}!#{id[:16]}", "3!")
+        try:
+            refusal = execute("take", "@a", name, 0)
+        except kvd.PermissionDenied as error:
+            refusal = str(error)
+        assert "dead-letter queue" in refusal and f"{name}/dead" in refusal
+        assert execute("take", "@a", name, 0) == ["next", 1]
+        assert len(execute("scan", f"{name}/@", f"{name}/A")) == 1
+
+
 def test_a_certificate_names_the_user(cluster):
     with kvd.connect(tls_dir=cluster.certs / "user-admin", user="", password="") as db:
         assert db.status()["cluster_id"]

@@ -207,9 +207,13 @@ func (r snapshotReader) GetMany(keys []string) ([][]byte, error) {
 	return append(values, rest...), err
 }
 
+func (q *Queue) exhaustedBy(attempts int64) bool {
+	return q.options.MaxAttempts > 0 && attempts >= int64(q.options.MaxAttempts)
+}
+
 // retry moves an item to the end of the queue, or to the dead-letter queue.
 func (q *Queue) retry(txn *kvd.Txn, one item, delay time.Duration) error {
-	if limit := int64(q.options.MaxAttempts); limit < 0 || one.attempts < limit {
+	if !q.exhaustedBy(one.attempts) {
 		return q.move(txn, one, delay)
 	}
 	q.remove(txn, one)

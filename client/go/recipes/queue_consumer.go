@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"kvd"
@@ -10,7 +11,12 @@ import (
 	"kvd/internal/session"
 )
 
-const lookahead, claimGrace, idleWaitMax = 8, 2 * time.Second, 30 * time.Second
+const (
+	lookahead   = 8
+	claimGrace  = 2 * time.Second
+	idleWaitMax = 30 * time.Second
+	postponed   = time.Minute
+)
 
 // A consumer is one call that takes items. docs/internals/queues.md describes its steps.
 type consumer struct {
@@ -68,7 +74,7 @@ func (c *consumer) round(ctx context.Context, first bool) error {
 	case reached(c.until):
 		c.line.ignore()
 	case !c.line.mayEnter():
-		if c.wait(ctx, at, wakeAt, len(free) == 0); errs.Ended(ctx) {
+		if c.wait(ctx, at, wakeAt); errs.Ended(ctx) {
 			return errs.Interrupted(ctx, "waiting for work in queue "+c.queue.name)
 		}
 	}
@@ -99,18 +105,16 @@ func (c *consumer) ensureLease(ctx context.Context) (err error) {
 	return err
 }
 
-func (c *consumer) wait(ctx context.Context, after uint64, wakeAt time.Time, idle bool) {
+func (c *consumer) wait(ctx context.Context, after uint64, wakeAt time.Time) {
 	if c.line.key != "" {
 		after = c.line.timestamp
 	}
 	if q, ahead := c.queue, c.line.ahead; len(ahead) > 0 {
-		previous := numberOf(ahead[len(ahead)-1])
-		until := nextRead(c.until)
-		if idle { // frequent reads by all waiters would cost more than the items
-			until = earlier(c.until, time.Now().Add(readAgainAfter*time.Duration(len(ahead))))
-			until = earlier(until, time.Now().Add(idleWaitMax))
-		}
-		awaitChange(ctx, q.db, after, until, q.waiters.between(previous, previous))
+		// Reading again only detects stalled waiters, and those further ahead do that first.
+		until := earlier(c.until, time.Now().Add(readAgainAfter*time.Duration(len(ahead))))
+		until = earlier(until, time.Now().Add(idleWaitMax))
+		watched := numberOf(c.line.watched())
+		awaitChange(ctx, q.db, after, until, q.waiters.between(watched, watched))
 	} else {
 		awaitChange(ctx, q.db, after, nextRead(wakeAt), q.claims, q.items, q.delayed)
 	}
@@ -141,7 +145,7 @@ func (c *consumer) claim(ctx context.Context, positions []string) error {
 	// An interrupted commit could use up an attempt of an item that no worker has received.
 	shielded, cancel := withGrace(ctx, claimGrace)
 	defer cancel()
-	var abandoned []string
+	var abandoned []item
 	q := c.queue
 	err := q.db.Transact(shielded, func(txn *kvd.Txn) (err error) {
 		abandoned, err = c.claimIn(txn, positions)
@@ -153,30 +157,62 @@ func (c *consumer) claim(ctx context.Context, positions []string) error {
 		return c.claim(ctx, positions[:len(positions)/2])
 	}
 	for i := 0; err == nil && i < len(abandoned); i++ {
-		err = q.update(ctx, abandoned[i], func(txn *kvd.Txn, one item) error {
-			if !one.abandoned {
-				return nil
-			}
-			return q.retry(txn, one, q.options.RetryDelay)
-		})
+		err = c.retryAbandoned(ctx, abandoned[i])
 	}
 	return err
 }
 
+func (c *consumer) retryAbandoned(ctx context.Context, abandoned item) error {
+	q := c.queue
+	requeue := func(move func(*kvd.Txn, item, time.Duration) error, delay time.Duration) error {
+		return q.update(ctx, abandoned.position, func(txn *kvd.Txn, one item) error {
+			if !one.abandoned {
+				return nil
+			}
+			return move(txn, one, delay)
+		})
+	}
+	refusal := requeue(q.retry, q.options.RetryDelay)
+	if !q.exhaustedBy(abandoned.attempts) || !isAny(refusal, kvd.ErrPermissionDenied, kvd.ErrQuotaExceeded) {
+		return refusal
+	}
+	// At the head of the queue, the item would block all others.
+	if err := requeue(q.move, postponed); err != nil {
+		return err
+	}
+	return fmt.Errorf("the dead-letter queue %q has refused an item, which is retried in %.0f s: %w",
+		q.options.DeadLetter, postponed.Seconds(), refusal)
+}
+
+// firstBatch takes a last retry alone: another item's crash must not make it a dead letter.
+func (c *consumer) firstBatch(items []item) []item {
+	for count, one := range items {
+		if one.attempts > 1 && c.queue.exhaustedBy(one.attempts) {
+			if count == 0 {
+				count = 1
+			}
+			return items[:count]
+		}
+	}
+	return items
+}
+
 // claimIn claims the free items, unless some are abandoned.
-func (c *consumer) claimIn(txn *kvd.Txn, positions []string) (abandoned []string, _ error) {
+func (c *consumer) claimIn(txn *kvd.Txn, positions []string) (abandoned []item, _ error) {
 	var free []item
 	items, err := c.queue.load(txn, positions...)
 	for _, one := range items {
-		if one.attempts++; one.abandoned {
-			abandoned = append(abandoned, one.position)
+		if one.abandoned {
+			abandoned = append(abandoned, one)
 		} else if !one.claimed {
+			one.attempts++
 			free = append(free, one)
 		}
 	}
 	if len(abandoned) > 0 || len(free) == 0 {
 		return abandoned, err
 	}
+	free = c.firstBatch(free)
 	for _, one := range free {
 		txn.Put(c.queue.attempts+one.position, append(decimal(one.attempts), takenMark...))
 		txn.Put(c.queue.claims.prefix+one.position, []byte(c.options.Owner), kvd.WithLease(c.lease.ID()))

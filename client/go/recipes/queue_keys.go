@@ -198,8 +198,12 @@ func (k *queueKeys) cancel(txn *kvd.Txn, id string) (bool, error) {
 		position = string(moved)
 	}
 	found, err := k.load(txn, position)
+	if err == nil && len(found) == 0 && position != origin {
+		// A client up to 0.3.0 has removed the item without these keys, or an undo has moved it back.
+		k.forgetMove(txn, origin, position)
+		found, err = k.load(txn, origin)
+	}
 	if len(found) == 0 {
-		k.forgetMove(txn, origin, position) // clients up to 0.3.0 leave these keys
 		return false, err
 	} else if found[0].claimed || found[0].id() != id {
 		return false, nil

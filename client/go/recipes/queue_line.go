@@ -38,6 +38,16 @@ func (l *line) wantedAhead() (sum int) {
 	return sum
 }
 
+// watched returns the waiter whose departure ends this worker's wait. If all watched their
+// neighbours, a burst of items would wake one worker at a time.
+func (l *line) watched() kvd.Entry {
+	const stride = 16
+	if len(l.ahead) >= stride {
+		return l.ahead[len(l.ahead)-stride]
+	}
+	return l.ahead[len(l.ahead)-1]
+}
+
 func (l *line) read(ctx context.Context) error {
 	if l.ignored {
 		return nil
@@ -60,7 +70,8 @@ func (l *line) read(ctx context.Context) error {
 }
 
 func (l *line) enter(ctx context.Context, lease *kvd.Lease, count int) error {
-	key := l.waiters.key(int64(lease.ID() % uint64(numberMax+1)))
+	// Rising keys keep the deleted waiters in one range, which the store's scans skip.
+	key := l.waiters.key(time.Now().UnixMicro())
 	_, err := l.db.Put(ctx, key, decimal(count), kvd.WithLease(lease.ID()))
 	if isAny(err, kvd.ErrQuotaExceeded, kvd.ErrPermissionDenied, kvd.ErrDiskFull) {
 		l.ignore()

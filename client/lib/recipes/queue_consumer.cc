@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/transact_for.h"
 #include "client/lib/recipes/taken_item.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::recipes {
@@ -89,19 +90,18 @@ absl::Status QueueConsumer::ClaimOrWait(Clock::time_point round_began) {
           absl::StrCat("queue ", Printable(keys_.name()), " has no unclaimed work"));
     line_.Ignore();
   } else if (!line_.may_enter()) {
-    Wait(line_.key().empty() ? free->timestamp : line_.timestamp(), !free->rows.empty());
+    Wait(line_.key().empty() ? free->timestamp : line_.timestamp());
   }
   return absl::OkStatus();
 }
 
-void QueueConsumer::Wait(uint64_t after, bool any_free) {
+void QueueConsumer::Wait(uint64_t after) {
   if (!line_.ahead().empty()) {
-    uint64_t previous = line_.ahead().back().number;
-    // Many idle workers must not all poll at the same rate.
+    uint64_t watched = line_.Watched().number;
+    // Reading again only detects stalled waiters, and those further ahead do that first.
     constexpr ptrdiff_t kSlowdownMax = 15;
-    auto interval =
-        kReadAgainAfter * (any_free ? 1 : std::min(std::ssize(line_.ahead()), kSlowdownMax));
-    return AwaitChange(client_, {{.prefix = keys_.waiters(), .first = previous, .last = previous}},
+    auto interval = kReadAgainAfter * std::min(std::ssize(line_.ahead()), kSlowdownMax);
+    return AwaitChange(client_, {{.prefix = keys_.waiters(), .first = watched, .last = watched}},
                        after, until_, interval);
   }
   std::vector<EntryQuery> watched = {{.prefix = keys_.claims()}, {.prefix = keys_.items()}};
@@ -119,22 +119,23 @@ absl::Status QueueConsumer::Claim(std::vector<std::string> positions) {
     positions.resize(positions.size() / 2);
     return Claim(std::move(positions));
   }
-  for (const std::string& position : *abandoned) {
-    if (absl::Status retried = RetryAbandoned(position); !retried.ok()) return retried;
+  for (const StoredItem& item : *abandoned) {
+    if (absl::Status retried = RetryAbandoned(item); !retried.ok()) return retried;
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<std::string>> QueueConsumer::ClaimIn(
+absl::StatusOr<std::vector<StoredItem>> QueueConsumer::ClaimIn(
     Transaction& t, const std::vector<std::string>& positions) {
   auto items = keys_.Read(t, positions);
   if (!items.ok()) return items.status();
   std::erase_if(*items, [](const StoredItem& item) { return item.claimed; });
-  std::vector<std::string> abandoned;
+  std::vector<StoredItem> abandoned;
   for (const StoredItem& item : *items) {
-    if (retries_ && item.abandoned) abandoned.push_back(item.position);
+    if (retries_ && item.abandoned) abandoned.push_back(item);
   }
   if (items->empty() || !abandoned.empty()) return abandoned;
+  items->resize(FirstBatch(*items));
   claimed_ = *std::move(items);
   absl::Status status = t.OnCommit([this](uint64_t version) { claim_version_ = version; });
   for (StoredItem& item : claimed_) {
@@ -147,11 +148,35 @@ absl::StatusOr<std::vector<std::string>> QueueConsumer::ClaimIn(
   return abandoned;
 }
 
-absl::Status QueueConsumer::RetryAbandoned(const std::string& position) {
+size_t QueueConsumer::FirstBatch(const std::vector<StoredItem>& items) const {
+  // A last retry is taken alone: another item's crash must not make it a dead letter.
+  auto last_retry = std::ranges::find_if(items, [&](const StoredItem& item) {
+    return retries_ && item.attempts > 0 && IsExhausted(item.attempts + 1, *retries_);
+  });
+  return std::max<size_t>(1, last_retry - items.begin());
+}
+
+absl::Status QueueConsumer::RetryAbandoned(const StoredItem& item) {
+  absl::Status status = RequeueIfAbandoned(item.position, *retries_);
+  bool refused = absl::IsPermissionDenied(status) || absl::IsResourceExhausted(status);
+  if (!refused || !IsExhausted(item.attempts, *retries_)) return status;
+  // At the head of the queue, the item would block all others.
+  constexpr std::chrono::seconds kPostponed(60);
+  absl::Status postponed =
+      RequeueIfAbandoned(item.position, {.max_attempts = 0, .retry_delay = kPostponed});
+  if (!postponed.ok()) return postponed;
+  return WithMessage(status,
+                     absl::StrCat("the dead-letter queue ", Printable(retries_->dead_letter),
+                                  " has refused an item, which is retried in ", kPostponed.count(),
+                                  " s: ", status.message()));
+}
+
+absl::Status QueueConsumer::RequeueIfAbandoned(const std::string& position,
+                                               const QueueOptions& options) {
   return client_->Transact([&](Transaction& t) {
     auto items = keys_.Read(t, {position});
     if (!items.ok() || items->empty() || !items->front().abandoned) return items.status();
-    return keys_.Requeue(t, items->front(), *retries_);
+    return keys_.Requeue(t, items->front(), options);
   });
 }
 

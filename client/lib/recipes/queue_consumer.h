@@ -32,12 +32,15 @@ class QueueConsumer {
   absl::Status Prepare(bool first_round);
   absl::Status PromoteDue();
   absl::Status ClaimOrWait(Clock::time_point round_began);
-  void Wait(uint64_t after, bool any_free);
+  void Wait(uint64_t after);
   absl::Status Claim(std::vector<std::string> positions);
-  // Returns the positions of the abandoned items; if there are any, it claims nothing.
-  absl::StatusOr<std::vector<std::string>> ClaimIn(Transaction& t,
-                                                   const std::vector<std::string>& positions);
-  absl::Status RetryAbandoned(const std::string& position);
+  // Returns the abandoned items; if there are any, it claims nothing.
+  absl::StatusOr<std::vector<StoredItem>> ClaimIn(Transaction& t,
+                                                  const std::vector<std::string>& positions);
+  // The number of these free items that may be taken together.
+  size_t FirstBatch(const std::vector<StoredItem>& items) const;
+  absl::Status RetryAbandoned(const StoredItem& item);
+  absl::Status RequeueIfAbandoned(const std::string& position, const QueueOptions& options);
 
   Client* const client_;
   const QueueKeys keys_;

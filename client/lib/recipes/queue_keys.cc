@@ -146,8 +146,7 @@ absl::Status QueueKeys::Move(Transaction& t, const StoredItem& item,
 
 absl::Status QueueKeys::Requeue(Transaction& t, const StoredItem& item,
                                 const QueueOptions& options) const {
-  if (options.max_attempts == 0 || item.attempts < options.max_attempts)
-    return Move(t, item, options.retry_delay);
+  if (!IsExhausted(item.attempts, options)) return Move(t, item, options.retry_delay);
   Remove(t, item);
   return QueueKeys(client_, options.dead_letter).Add(t, item.value, 0, {}).status();
 }

@@ -28,6 +28,11 @@ std::string ItemId(std::string_view origin, std::string_view value);
 // INVALID_ARGUMENT unless it is 1 to WorkQueue::kBatchMax.
 absl::Status CheckItemCount(uint64_t count);
 
+// Whether an item that has failed so many attempts belongs in the dead-letter queue.
+inline bool IsExhausted(uint64_t attempts, const QueueOptions& options) {
+  return options.max_attempts != 0 && attempts >= options.max_attempts;
+}
+
 class QueueKeys {
  public:
   QueueKeys(Client* client, std::string name) : client_(client), name_(std::move(name)) {}

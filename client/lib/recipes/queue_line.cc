@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
+#include "client/lib/recipes/queue_counter.h"
 #include "kvd/queue.h"
 #include "proto/types/timestamp.h"
 
@@ -17,6 +18,12 @@ uint64_t QueueLine::WantedAhead() const {
     sum += valid ? count : 1;
   }
   return sum;
+}
+
+const Entry& QueueLine::Watched() const {
+  // If all watched their neighbours, a burst of items would wake one worker at a time.
+  constexpr size_t kStride = 16;
+  return ahead_[ahead_.size() - (ahead_.size() >= kStride ? kStride : 1)];
 }
 
 absl::Status QueueLine::Read() {
@@ -40,7 +47,8 @@ absl::Status QueueLine::Read() {
 }
 
 absl::Status QueueLine::Enter(uint64_t lease, uint64_t count) {
-  std::string key = NumberedKey(prefix_, lease % (kNumberMax + 1));
+  // Rising keys keep the deleted waiters in one range, which the store's scans skip.
+  std::string key = NumberedKey(prefix_, WallMicros());
   absl::Status put = client_->PutWithLease(key, std::to_string(count), lease).status();
   if (absl::IsResourceExhausted(put) || absl::IsPermissionDenied(put)) {
     Ignore();

@@ -21,6 +21,8 @@ class QueueLine {
   uint64_t timestamp() const { return timestamp_; }
   // The number of items that the waiters ahead want.
   uint64_t WantedAhead() const;
+  // The waiter whose departure ends this worker's wait. Requires: a waiter is ahead.
+  const Entry& Watched() const;
 
   absl::Status Read();
   // Ignores the line if a quota or a permission refuses the waiter.

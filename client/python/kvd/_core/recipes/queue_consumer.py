@@ -18,6 +18,7 @@ from kvd.model import Entry
 
 LOOKAHEAD = 8
 IDLE_INTERVALS_MAX = 15
+POSTPONED_SECONDS = 60
 
 
 @dataclass(frozen=True)
@@ -91,14 +92,14 @@ class Consumer:
                 raise errors.WaitTimeout(f"queue {self._keys.name!r} has no unclaimed work")
             line.ignore()
         elif not line.may_enter:
-            await self._wait(line.timestamp if line.key else timestamp, next_due, idle=not free)
+            await self._wait(line.timestamp if line.key else timestamp, next_due)
 
-    async def _wait(self, after: int, next_due: float, idle: bool) -> None:
+    async def _wait(self, after: int, next_due: float) -> None:
         keys, until = self._keys, self._options.until
         if self._line.ahead:
-            number = number_of(self._line.ahead[-1])
+            number = number_of(self._line.watched)
             # Reading again only detects stalled waiters, and those further ahead do that first.
-            intervals = min(len(self._line.ahead), IDLE_INTERVALS_MAX) if idle else 1
+            intervals = min(len(self._line.ahead), IDLE_INTERVALS_MAX)
             await await_change(self._session, [keys.waiters], after, until, first=number,
                                last=number, intervals=intervals)
         else:
@@ -139,7 +140,7 @@ class Consumer:
                 raise
             return await self._claim(positions[:len(positions) // 2])
         for item in self._abandoned:
-            await transact(self._session, partial(self._retry_abandoned, item.position))
+            await self._retry_abandoned(item)
 
     async def _claim_in(self, positions: list[bytes], lease: Lease, txn: Transaction) -> None:
         items = await self._keys.read(txn, positions)
@@ -147,6 +148,7 @@ class Consumer:
         items = [replace(item, attempts=item.attempts + 1) for item in items if not item.claimed]
         if self._abandoned or not items:
             return
+        items = self._first_batch(items)
         for item in items:
             txn.put(self._keys.attempts + item.position, b"%d%b" % (item.attempts, TAKEN_MARK))
             txn.put(self._keys.claims + item.position, self._options.owner, lease=lease)
@@ -154,15 +156,35 @@ class Consumer:
             txn.delete(self._line.key)
         txn.on_commit(partial(self._note_claimed, items, lease))
 
+    def _first_batch(self, items: list[Item]) -> list[Item]:
+        """A last retry is taken alone: another item's crash must not make it a dead letter."""
+        for count, item in enumerate(items):
+            if item.attempts > 1 and self._retries.exhausted_by(item.attempts):
+                return items[:max(count, 1)]
+        return items
+
     def _note_claimed(self, items: list[Item], lease: Lease, version: int) -> None:
         lease._on_lost = self._options.on_lost
         claim = Claim(self._session, self._keeper, self._keys, self._retries, lease, version)
         self._claimed = [Work(claim, item) for item in items]
 
-    async def _retry_abandoned(self, position: bytes, txn: Transaction) -> None:
+    async def _retry_abandoned(self, item: Item) -> None:
+        retries = self._retries
+        try:
+            await transact(self._session, partial(self._retry_in, item.position, retries))
+        except (errors.PermissionDenied, errors.QuotaExceeded) as error:
+            if retries.exhausted_by(item.attempts):
+                # At the head of the queue, the item would block all others.
+                postponed = replace(retries, max_attempts=None, delay=POSTPONED_SECONDS)
+                await transact(self._session, partial(self._retry_in, item.position, postponed))
+                error.args = (f"the dead-letter queue {retries.dead_letter.name!r} has refused an "
+                              f"item, which is retried in {POSTPONED_SECONDS} s: {error}",)
+            raise
+
+    async def _retry_in(self, position: bytes, retries: Retries, txn: Transaction) -> None:
         for item in await self._keys.read(txn, [position]):
             if item.abandoned:
-                await self._keys.retry(txn, item, self._retries)
+                await self._keys.retry(txn, item, retries)
 
     async def _unclaim(self, txn: Transaction) -> None:
         for work in self._claimed:

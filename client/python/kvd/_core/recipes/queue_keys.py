@@ -40,6 +40,9 @@ class Retries:
     max_attempts: int | None
     delay: float
 
+    def exhausted_by(self, attempts: int) -> bool:
+        return bool(self.max_attempts and attempts >= self.max_attempts)
+
 
 async def _put_at_free_number(txn: Transaction, prefix: bytes, number: int, value: bytes) -> int:
     step = 1
@@ -119,7 +122,7 @@ class QueueKeys:
             await self._move(txn, item, 0)
 
     async def retry(self, txn: Transaction, item: Item, retries: Retries) -> None:
-        if retries.max_attempts and item.attempts >= retries.max_attempts:
+        if retries.exhausted_by(item.attempts):
             self.remove(txn, item)
             await retries.dead_letter.add(txn, item.value)
         else:
@@ -132,9 +135,11 @@ class QueueKeys:
         moved_to = await txn.get(self._positions + origin)
         items = await self.read(txn, [moved_to or origin])
         if moved_to and not items:
-            # A client up to 0.3.0 has removed the item without these keys.
+            # A client up to 0.3.0 has removed the item without these keys, or an undo has moved
+            # it back.
             txn.delete(self.origins + moved_to)
             txn.delete(self._positions + origin)
+            items = await self.read(txn, [origin])
         if not items or items[0].claimed or item_id(items[0].origin, items[0].value) != id:
             return False
         self.remove(txn, items[0])

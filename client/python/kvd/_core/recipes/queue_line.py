@@ -8,12 +8,13 @@ from kvd._core.connection.session import Session
 from kvd._core.kv.keys import Keys
 from kvd._core.kv.leases import Lease
 from kvd._core.kv.messages import unix_time
-from kvd._core.recipes.entries import NUMBER_MAX, numbered, read_entries
+from kvd._core.recipes.entries import numbered, read_entries
 from kvd.model import Entry, Operation
 
 BATCH_MAX = 256
 STALLED_SECONDS, STALLED_ROUNDS = 1.0, 10
 EVICTED_MAX = 1000
+STRIDE = 16
 
 
 def _wanted(waiter: Entry) -> int:
@@ -39,6 +40,12 @@ class Line:
     def wanted_ahead(self) -> int:
         return sum(map(_wanted, self.ahead))
 
+    @property
+    def watched(self) -> Entry:
+        """The waiter whose departure ends this worker's wait. If all watched their neighbours, a
+        burst of items would wake one worker at a time."""
+        return self.ahead[-STRIDE if len(self.ahead) >= STRIDE else -1]
+
     def ignore(self) -> None:
         self._ignored, self.ahead = True, []
 
@@ -54,7 +61,8 @@ class Line:
             self.key = b""
 
     async def enter(self, lease: Lease, count: int) -> None:
-        key = numbered(self._prefix, lease.id % (NUMBER_MAX + 1))
+        # Rising keys keep the deleted waiters in one range, which the store's scans skip.
+        key = numbered(self._prefix, int(self._session.io.wall_time() * 1e6))
         try:
             await Keys(self._session).put(key, b"%d" % count, lease=lease)
             self.key = key
