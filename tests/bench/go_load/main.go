@@ -1,5 +1,5 @@
 // Puts and gets with kvd's or etcd's Go client, for go.py. Both have their default settings and one
-// client object. Prints one JSON object.
+// client object. Also pushes and takes the items of a queue. Prints one JSON object.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 var (
 	addresses  = flag.String("connect", "", "HOST:PORT, comma-separated")
 	target     = flag.String("target", "kvd", "kvd or etcd")
-	workload   = flag.String("workload", "put", "load (each key once), put or get")
+	workload   = flag.String("workload", "put", "load (each key once), put, get, push or take")
 	seconds    = flag.Float64("seconds", 3, "of put and get")
 	goroutines = flag.Int("goroutines", 256, "each has one call in flight")
 	keyCount   = flag.Int("keys", 10000, "drawn uniformly")
@@ -56,14 +56,23 @@ func connect(ctx context.Context) (put func(string, []byte), get func(string) []
 
 func main() {
 	flag.Parse()
-	put, get := connect(context.Background())
-	keys := make([]string, *keyCount)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("bench/%012d", i)
-	}
 	if *profile != "" {
 		must(0, pprof.StartCPUProfile(must(os.Create(*profile))))
 		defer pprof.StopCPUProfile()
+	}
+	run := runCalls
+	if *workload == "push" || *workload == "take" {
+		run = runQueue
+	}
+	must(0, json.NewEncoder(os.Stdout).Encode(map[string]float64{"ops_per_second": run(context.Background())}))
+}
+
+// runCalls returns the rate of the puts or gets.
+func runCalls(ctx context.Context) float64 {
+	put, get := connect(ctx)
+	keys := make([]string, *keyCount)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("bench/%012d", i)
 	}
 	var calls atomic.Int64
 	var stop atomic.Bool
@@ -90,6 +99,5 @@ func main() {
 		}(i)
 	}
 	done.Wait()
-	rate := float64(calls.Load()) / time.Since(began).Seconds()
-	must(0, json.NewEncoder(os.Stdout).Encode(map[string]float64{"ops_per_second": rate}))
+	return float64(calls.Load()) / time.Since(began).Seconds()
 }
