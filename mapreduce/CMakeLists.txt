@@ -73,8 +73,14 @@ kvd_folder(sql/planner DEPS kvd_mapreduce_sql_logical kvd_mapreduce_coordinator_
 # From the text of a statement to the stages of a job.
 kvd_folder(sql DEPS kvd_mapreduce_coordinator_state PRIVATE_DEPS kvd_mapreduce_sql_binder kvd_mapreduce_sql_planner)
 
+# The interface between the operators of a task.
+kvd_folder(sql/executor/base DEPS kvd_mapreduce_dataflow kvd_mapreduce_sql_program)
+
+# Partial and final aggregation.
+kvd_folder(sql/executor/aggregate DEPS kvd_mapreduce_sql_executor_base)
+
 # Runs the tasks of a compiled query.
-kvd_folder(sql/executor DEPS kvd_mapreduce_dataflow PRIVATE_DEPS kvd_mapreduce_sql_program absl::flat_hash_map)
+kvd_folder(sql/executor DEPS kvd_mapreduce_sql_executor_base PRIVATE_DEPS kvd_mapreduce_sql_executor_aggregate absl::flat_hash_map)
 
 # Table descriptors of a job's input and output. Pure.
 kvd_folder(tables

@@ -468,7 +468,7 @@ TESTED_MUTANTS = {
          "std::min(ordering.offset + ordering.limit, kNoLimit)", "ordering.limit"),
     ],
     "sql_golden_test": [
-        ("sql: a sum does not rescale its earlier terms", "mapreduce/sql/executor/accumulators.cc",
+        ("sql: a sum does not rescale its earlier terms", "mapreduce/sql/executor/aggregate/accumulators.cc",
          "Rescale(&sum, scale - state->scale) && ", ""),
     ],
     "sql_skew_test": [

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 namespace kvd::sql {
 

@@ -1,7 +1,7 @@
 // Joins two shuffled sides. The right rows of a key come first, and are spilled if they are many.
 #pragma once
 
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 namespace kvd::sql {
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 namespace kvd::sql {
 

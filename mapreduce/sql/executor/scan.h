@@ -1,7 +1,7 @@
 // Decodes the records of a table into typed rows.
 #pragma once
 
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 namespace kvd::sql {
 

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/sql/executor/aggregate/final_aggregation.h"
+#include "mapreduce/sql/executor/aggregate/partial_aggregation.h"
 #include "mapreduce/sql/executor/broadcast_join.h"
-#include "mapreduce/sql/executor/final_aggregation.h"
 #include "mapreduce/sql/executor/merge_join.h"
-#include "mapreduce/sql/executor/partial_aggregation.h"
 #include "mapreduce/sql/executor/result.h"
 #include "mapreduce/sql/executor/scan.h"
 #include "mapreduce/sql/executor/shuffle.h"

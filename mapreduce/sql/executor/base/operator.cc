@@ -1,4 +1,4 @@
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "mapreduce/sql/executor/ordered_aggregate.h"
+#include "mapreduce/sql/executor/aggregate/ordered_aggregate.h"
 
 #include <algorithm>
 #include <cmath>

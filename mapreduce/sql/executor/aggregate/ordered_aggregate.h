@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "mapreduce/sql/executor/accumulators.h"
+#include "mapreduce/sql/executor/aggregate/accumulators.h"
 
 namespace kvd::sql {
 

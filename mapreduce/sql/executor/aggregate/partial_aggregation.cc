@@ -1,12 +1,12 @@
-#include "mapreduce/sql/executor/partial_aggregation.h"
+#include "mapreduce/sql/executor/aggregate/partial_aggregation.h"
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/sql/executor/accumulators.h"
-#include "mapreduce/sql/executor/group_table.h"
+#include "mapreduce/sql/executor/aggregate/accumulators.h"
+#include "mapreduce/sql/executor/aggregate/group_table.h"
 #include "mapreduce/sql/program/row_codec.h"
 
 namespace kvd::sql {

@@ -1,7 +1,7 @@
 // Merges the pairs of partial_aggregation.h into one row for each group.
 #pragma once
 
-#include "mapreduce/sql/executor/operator.h"
+#include "mapreduce/sql/executor/base/operator.h"
 
 namespace kvd::sql {
 

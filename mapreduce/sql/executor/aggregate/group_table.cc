@@ -1,4 +1,4 @@
-#include "mapreduce/sql/executor/group_table.h"
+#include "mapreduce/sql/executor/aggregate/group_table.h"
 
 #include <algorithm>
 #include <bit>

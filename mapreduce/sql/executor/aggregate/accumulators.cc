@@ -1,4 +1,4 @@
-#include "mapreduce/sql/executor/accumulators.h"
+#include "mapreduce/sql/executor/aggregate/accumulators.h"
 
 #include <algorithm>
 #include <cmath>

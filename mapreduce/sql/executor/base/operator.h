@@ -8,7 +8,8 @@
 
 #include "absl/status/status.h"
 #include "mapreduce/dataflow/pairs.h"
-#include "mapreduce/sql/executor/task.h"
+#include "mapreduce/interface/bad_record.h"
+#include "mapreduce/sql/executor/base/task_options.h"
 #include "mapreduce/sql/expression/evaluator.h"
 #include "mapreduce/sql/program/program.h"
 

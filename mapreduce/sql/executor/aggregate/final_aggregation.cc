@@ -1,10 +1,10 @@
-#include "mapreduce/sql/executor/final_aggregation.h"
+#include "mapreduce/sql/executor/aggregate/final_aggregation.h"
 
 #include <string>
 #include <vector>
 
-#include "mapreduce/sql/executor/ordered_aggregate.h"
-#include "mapreduce/sql/executor/partial_aggregation.h"
+#include "mapreduce/sql/executor/aggregate/ordered_aggregate.h"
+#include "mapreduce/sql/executor/aggregate/partial_aggregation.h"
 #include "mapreduce/sql/program/row_codec.h"
 
 namespace kvd::sql {
