@@ -34,6 +34,7 @@ FunctionCatalog BuildFunctionCatalog() {
   AddLikeOperators(catalog);
   AddRegexFunctions(catalog);
   AddJsonFunctions(catalog);
+  AddJsonConstructors(catalog);
   AddDatetimeArithmetic(catalog);
   AddDatetimeFields(catalog);
   AddDatetimeFormatting(catalog);

@@ -42,6 +42,7 @@ void AddTextFunctions(FunctionCatalog& catalog);
 void AddLikeOperators(FunctionCatalog& catalog);
 void AddRegexFunctions(FunctionCatalog& catalog);
 void AddJsonFunctions(FunctionCatalog& catalog);
+void AddJsonConstructors(FunctionCatalog& catalog);
 void AddDatetimeArithmetic(FunctionCatalog& catalog);
 void AddDatetimeFields(FunctionCatalog& catalog);
 void AddDatetimeFormatting(FunctionCatalog& catalog);

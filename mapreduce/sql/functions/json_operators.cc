@@ -2,9 +2,8 @@
 #include <algorithm>
 
 #include "mapreduce/sql/functions/catalog.h"
+#include "mapreduce/sql/functions/json_path.h"
 #include "mapreduce/sql/values/jsonb.h"
-#include "mapreduce/sql/values/scanner.h"
-#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {
@@ -13,12 +12,6 @@ namespace {
 using JsonPart = std::string_view;
 
 bool IsJsonContainer(JsonPart json) { return KindOfJson(json) >= JsonKind::kArray; }
-
-std::string QuotedJson(std::string_view text) {
-  std::string quoted;
-  AppendJsonString(text, &quoted);
-  return quoted;
-}
 
 JsonPart FindJsonMember(JsonPart json, std::string_view key) {
   if (KindOfJson(json) != JsonKind::kObject) return {};
@@ -46,54 +39,9 @@ JsonPart FindJsonElement(JsonPart array, int64_t index) {
 
 JsonPart FollowJsonStep(JsonPart json, std::string_view step) {
   if (KindOfJson(json) != JsonKind::kArray) return FindJsonMember(json, step);
-  Scanner in{step};
-  in.SkipSpaces();
-  bool negative = in.TakeMinus();
-  std::string_view digits = in.TakeDigits();
-  if (digits.empty() || !in.done()) return {};
-  return FindJsonElement(json, negative ? -DigitsValue(digits) : DigitsValue(digits));
+  std::optional<int64_t> index = JsonIndexOf(step);
+  return index ? FindJsonElement(json, *index) : JsonPart();
 }
-
-// The text form of a one-dimensional array of texts.
-struct JsonPath {
-  JsonPath(std::string_view text, std::string_view /*unused*/) {
-    Scanner in{TrimSpaces(text)};
-    if (!in.Take('{')) return;
-    in.SkipSpaces();
-    if (in.peek() != '}') {
-      do {
-        if (!TakeStep(in)) return;
-      } while (in.Take(','));
-    }
-    valid = in.Take('}') && in.done();
-  }
-
-  bool TakeStep(Scanner& in) {
-    in.SkipSpaces();
-    bool quoted = in.Take('"');
-    std::string_view ends = quoted ? "\"" : "\",{}";
-    std::string& step = steps.emplace_back();
-    size_t significant = 0;  // without trailing spaces that are neither quoted nor escaped
-    bool literal = quoted;
-    while (!in.done() && ends.find(in.peek()) == std::string_view::npos) {
-      bool escaped = in.Take('\\');
-      if (in.done()) return false;
-      step.push_back(in.peek());
-      in.rest.remove_prefix(1);
-      if (quoted || escaped || !IsAsciiSpace(step.back())) significant = step.size();
-      literal = literal || escaped;
-    }
-    step.resize(significant);
-    if (quoted ? !in.Take('"') : step.empty()) return false;
-    has_null = has_null || (!literal && AsciiLowered(step) == "null");
-    in.SkipSpaces();
-    return true;
-  }
-
-  std::vector<std::string> steps;
-  bool has_null = false;
-  bool valid = false;
-};
 
 JsonPart SelectJsonMember(Call& call) { return FindJsonMember(call[0].bytes(), call[1].bytes()); }
 
@@ -106,11 +54,10 @@ JsonPart SelectJsonElement(Call& call) {
 }
 
 JsonPart SelectJsonPath(Call& call) {
-  const auto& path = Prepared<JsonPath>(call, call[1].bytes());
-  if (!path.valid) call.context.Fail("malformed array literal: " + Printable(call[1].bytes()));
-  if (!path.valid || path.has_null) return {};
+  const JsonPath& path = JsonPathOf(call);
+  if (!path.valid || std::count(path.steps.begin(), path.steps.end(), std::nullopt) != 0) return {};
   JsonPart json = call[0].bytes();
-  for (const std::string& step : path.steps) json = FollowJsonStep(json, step);
+  for (const auto& step : path.steps) json = FollowJsonStep(json, *step);
   return json;
 }
 
@@ -132,16 +79,24 @@ void AddJsonSelectors(FunctionCatalog& catalog, std::string_view name, std::stri
   catalog.Add(text_name, {Type::kJson, selector}, Type::kText, as_text).variadic = variadic;
 }
 
-Value HasJsonKey(Call& call) {
-  JsonPart json = call[0].bytes();
-  std::string quoted = QuotedJson(call[1].bytes());
-  if (!IsJsonContainer(json)) return Value::Boolean(json == quoted);
+bool HasJsonKey(JsonPart json, std::string_view key) {
+  std::string quoted = QuotedJson(key);
+  if (!IsJsonContainer(json)) return json == quoted;
   for (JsonCursor cursor(json); cursor.Next();) {
-    if ((cursor.key().empty() ? cursor.value() : cursor.key()) == quoted) {
-      return Value::Boolean(true);
-    }
+    if ((cursor.key().empty() ? cursor.value() : cursor.key()) == quoted) return true;
   }
-  return Value::Boolean(false);
+  return false;
+}
+
+template <bool kAll>
+Value HasJsonKeys(Call& call) {
+  const JsonPath& keys = JsonPathOf(call);
+  if (static_cast<int64_t>(keys.steps.size() * call[0].bytes().size()) > kComparedBytesMax)
+    return FailTooComplex("the search for jsonb keys", call.context);
+  for (const auto& key : keys.steps) {
+    if (key && HasJsonKey(call[0].bytes(), *key) != kAll) return Value::Boolean(!kAll);
+  }
+  return Value::Boolean(kAll);
 }
 
 // Both are canonical. The result is meaningless if `budget`, in bytes, becomes negative.
@@ -200,7 +155,10 @@ void AddJsonFunctions(FunctionCatalog& catalog) {
   AddJsonSelectors<SelectJsonPath>(catalog, "#>", "#>>", kText, false);
   AddJsonSelectors<SelectJsonSteps>(catalog, "jsonb_extract_path", "jsonb_extract_path_text", kText,
                                     true);
-  catalog.Add("?", {kJson, kText}, kBoolean, HasJsonKey);
+  catalog.Add("?", {kJson, kText}, kBoolean,
+              [](Call& c) { return Value::Boolean(HasJsonKey(c[0].bytes(), c[1].bytes())); });
+  catalog.Add("?|", {kJson, kText}, kBoolean, HasJsonKeys<false>);
+  catalog.Add("?&", {kJson, kText}, kBoolean, HasJsonKeys<true>);
   catalog.Add("@>", {kJson, kJson}, kBoolean, TestJsonContainment);
   catalog.Add("<@", {kJson, kJson}, kBoolean, Commuted<TestJsonContainment>);
   catalog.Add("jsonb_array_length", {kJson}, kBigint, JsonArrayLength);
