@@ -79,8 +79,11 @@ kvd_folder(sql/executor/base DEPS kvd_mapreduce_dataflow kvd_mapreduce_sql_progr
 # Partial and final aggregation.
 kvd_folder(sql/executor/aggregate DEPS kvd_mapreduce_sql_executor_base)
 
+# Window functions.
+kvd_folder(sql/executor/window DEPS kvd_mapreduce_sql_executor_aggregate)
+
 # Runs the tasks of a compiled query.
-kvd_folder(sql/executor DEPS kvd_mapreduce_sql_executor_base PRIVATE_DEPS kvd_mapreduce_sql_executor_aggregate absl::flat_hash_map)
+kvd_folder(sql/executor DEPS kvd_mapreduce_sql_executor_base PRIVATE_DEPS kvd_mapreduce_sql_executor_window absl::flat_hash_map)
 
 # Table descriptors of a job's input and output. Pure.
 kvd_folder(tables

@@ -64,7 +64,8 @@ absl::StatusOr<std::shared_ptr<const sql::BoundQuery>> BindQuery(const JobSpec& 
   return sql::BoundQuery::Bind(spec.query,
                                {.parts = QueryParts(spec),
                                 .now = static_cast<int64_t>(MillisOf(options.at)) * 1'000,
-                                .allow_missing = options.allow_missing});
+                                .allow_missing = options.allow_missing,
+                                .skips_records = spec.limits.bad_records != 0});
 }
 
 }  // namespace kvd::jobs

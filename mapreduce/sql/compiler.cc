@@ -49,18 +49,19 @@ std::vector<std::string> Explain(const std::vector<Stream>& stages) {
 
 class PlannableQuery final : public BoundQuery {
  public:
-  PlannableQuery(LogicalQuery logical, ProgramSettings settings)
-      : logical_(std::move(logical)), settings_(std::move(settings)) {}
+  PlannableQuery(LogicalQuery logical, ProgramSettings settings, bool may_rescan)
+      : logical_(std::move(logical)), settings_(std::move(settings)), may_rescan_(may_rescan) {}
 
   // Plans without sizes, which the ranges do not depend on.
   absl::Status FindScans() {
     auto stages = PlanStages(
-        logical_, [](Stream*) {}, 0);
+        logical_, [](Stream*) {}, 0, /*may_rescan=*/false);
     if (!stages.ok()) return stages.status();
     for (const Stream& stage : *stages) {
       if (!stage.shape.scan) continue;
       if (IndexOf(*stage.shape.scan) == scans_.size()) scans_.push_back(*stage.shape.scan);
-      aggregates_ = aggregates_ && std::holds_alternative<AggregateSink>(stage.code.sink);
+      aggregates_ = aggregates_ && (std::holds_alternative<AggregateSink>(stage.code.sink) ||
+                                    std::holds_alternative<SeededAggregateSink>(stage.code.sink));
     }
     return absl::OkStatus();
   }
@@ -75,7 +76,7 @@ class PlannableQuery final : public BoundQuery {
       stream->bytes = size.bytes;
       stream->shape.tasks = size.splits;
     };
-    auto stages = PlanStages(logical_, size_scan, memory_bytes);
+    auto stages = PlanStages(logical_, size_scan, memory_bytes, may_rescan_);
     if (!stages.ok()) return stages.status();
     CompiledQuery compiled{.explanation = Explain(*stages)};
     jobs::Graph& graph = compiled.graph;
@@ -103,6 +104,7 @@ class PlannableQuery final : public BoundQuery {
 
   const LogicalQuery logical_;
   const ProgramSettings settings_;
+  const bool may_rescan_;
   std::vector<KeyRange> scans_;
   bool aggregates_ = true;
 };
@@ -147,7 +149,8 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
   NameColumns(parts, &logical.names, diagnostics);
   if (diagnostics.failed()) return diagnostics.status();
   auto bound = std::make_shared<PlannableQuery>(std::move(logical),
-                                                ProgramSettings{ZoneName(query), environment.now});
+                                                ProgramSettings{ZoneName(query), environment.now},
+                                                !environment.skips_records);
   if (absl::Status planned = bound->FindScans(); !planned.ok()) return planned;
   return bound;
 }

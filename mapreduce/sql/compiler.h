@@ -35,6 +35,8 @@ struct Environment {
   int64_t now = 0;  // the job's timestamp, in microseconds since 1970
   // A prefix without descriptor and keys is an empty table, instead of an error.
   bool allow_missing = false;
+  // The job may skip bad records. Each scan counts them, so no table is scanned twice for speed.
+  bool skips_records = false;
 };
 
 struct ScanSize {

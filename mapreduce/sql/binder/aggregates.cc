@@ -13,26 +13,42 @@ namespace {
 
 bool IsNumber(Type type) { return type >= Type::kBigint && type <= Type::kDouble; }
 Type SumType(Type type) { return type == Type::kBigint ? Type::kNumeric : type; }
-ExpressionPtr BigintConstant(int64_t number) {
-  return MakeConstant(Type::kBigint, Value::Integer(number));
-}
 
 bool IsSameOrdered(const OrderedAggregate& a, const OrderedAggregate& b) {
-  auto same_key = [](const SortKey& x, const SortKey& y) {
-    return x.order.descending == y.order.descending && x.order.nulls_first == y.order.nulls_first &&
-           AreSame(*x.expression, *y.expression);
-  };
   return a.kind == b.kind && (a.parameter == nullptr || AreSame(*a.parameter, *b.parameter)) &&
-         std::equal(a.order.begin(), a.order.end(), b.order.begin(), b.order.end(), same_key);
+         std::equal(a.order.begin(), a.order.end(), b.order.begin(), b.order.end(), IsSameSortKey);
 }
 
 }  // namespace
 
+bool IsSameSortKey(const SortKey& a, const SortKey& b) {
+  return a.order.descending == b.order.descending && a.order.nulls_first == b.order.nulls_first &&
+         AreSame(*a.expression, *b.expression);
+}
+
 bool IsAggregate(const std::string& name) {
-  static constexpr auto kNames = std::to_array<std::string_view>(
-      {"count", "sum", "avg", "min", "max", "bool_and", "bool_or", "every", "stddev", "stddev_samp",
-       "stddev_pop", "variance", "var_samp", "var_pop", "median", "percentile_cont",
-       "percentile_disc", "string_agg"});
+  static constexpr auto kNames = std::to_array<std::string_view>({"count",
+                                                                  "sum",
+                                                                  "avg",
+                                                                  "min",
+                                                                  "max",
+                                                                  "bool_and",
+                                                                  "bool_or",
+                                                                  "every",
+                                                                  "stddev",
+                                                                  "stddev_samp",
+                                                                  "stddev_pop",
+                                                                  "variance",
+                                                                  "var_samp",
+                                                                  "var_pop",
+                                                                  "median",
+                                                                  "percentile_cont",
+                                                                  "percentile_disc",
+                                                                  "string_agg",
+                                                                  "jsonb_agg",
+                                                                  "json_agg",
+                                                                  "jsonb_object_agg",
+                                                                  "json_object_agg"});
   return std::count(kNames.begin(), kNames.end(), name) != 0;
 }
 
@@ -46,7 +62,8 @@ ExpressionPtr Aggregates::Add(const Syntax& at, AggregateCall call) {
   if (call.name.starts_with("percentile")) return AddPercentile(at, call);
   if (call.within_group) return diagnostics_.Fail(at, call.name + " cannot have WITHIN GROUP");
   if (call.name == "string_agg") return AddStringAgg(at, std::move(call));
-  if (call.star && call.name == "count") call.arguments = {BigintConstant(1)};
+  if (call.name.starts_with("json")) return AddJsonAgg(at, std::move(call));
+  if (call.star && call.name == "count") call.arguments = {MakeBigint(1)};
   if (call.arguments.empty() && call.name == "count")
     return diagnostics_.Fail(at, "count needs an argument: write count(*)");
   if (call.arguments.size() != 1) return Mismatch(at, call);
@@ -92,10 +109,8 @@ ExpressionPtr Aggregates::AddUnary(const Syntax& at, const AggregateCall& call,
 
 ExpressionPtr Aggregates::AddCount(const ExpressionPtr& value, bool distinct) {
   OrderedAggregate ordered{OrderedAggregate::Kind::kCountDistinct, value, {{value}}};
-  ExpressionPtr count = distinct ? AddOrdered(ordered, "count", Type::kBigint)
-                                 : Accumulated(Accumulator::Kind::kCount, value);
-  counts_.insert(count->number);
-  return count;
+  return distinct ? AddOrdered(ordered, "count", Type::kBigint)
+                  : Accumulated(Accumulator::Kind::kCount, value);
 }
 
 ExpressionPtr Aggregates::AddSum(const Syntax& at, const AggregateCall& call,
@@ -118,16 +133,15 @@ ExpressionPtr Aggregates::AddVariance(const Syntax& at, const std::string& name,
   ExpressionPtr n = typing_.Cast(at, AddCount(x, /*distinct=*/false), Type::kNumeric);
   ExpressionPtr sum = Accumulated(Accumulator::Kind::kSum, x);
   ExpressionPtr squares = Accumulated(Accumulator::Kind::kSum, apply("*", x, x));
-  ExpressionPtr lost = BigintConstant(name.ends_with("_pop") ? 0 : 1);
+  ExpressionPtr lost = MakeBigint(name.ends_with("_pop") ? 0 : 1);
   ExpressionPtr spread = apply("-", apply("*", n, squares), apply("*", sum, sum));
   ExpressionPtr result = apply("/", spread, apply("*", n, apply("-", n, lost)));
   if (name.starts_with("stddev")) result = typing_.Call(at, "(root)", {result});
   Type type = value->type == Type::kDouble ? Type::kDouble : Type::kNumeric;
-  return typing_.Operation(
-      at, Expression::Kind::kCase,
-      {typing_.Compare(at, kLess | kEqual, n, lost), MakeConstant(type, {}),
-       typing_.Compare(at, kEqual, spread, BigintConstant(0)),
-       typing_.Cast(at, BigintConstant(0), type), typing_.Cast(at, result, type)});
+  return typing_.Operation(at, Expression::Kind::kCase,
+                           {typing_.Compare(at, kLess | kEqual, n, lost), MakeConstant(type, {}),
+                            typing_.Compare(at, kEqual, spread, MakeBigint(0)),
+                            typing_.Cast(at, MakeBigint(0), type), typing_.Cast(at, result, type)});
 }
 
 ExpressionPtr Aggregates::AddPercentile(const Syntax& at, const AggregateCall& call) {
@@ -172,6 +186,46 @@ ExpressionPtr Aggregates::AddStringAgg(const Syntax& at, AggregateCall call) {
                     call.name, Type::kText);
 }
 
+// Joins the texts of the elements or members, and parses the result.
+ExpressionPtr Aggregates::AddJsonAgg(const Syntax& at, AggregateCall call) {
+  const bool object = call.name.ends_with("object_agg");
+  if (call.arguments.size() != (object ? 2 : 1)) return Mismatch(at, call);
+  if (call.distinct && object) return diagnostics_.Refuse(at, call.name + "(DISTINCT ...)");
+  if (call.distinct) {
+    for (const SortKey& key : call.order) {
+      if (AreSame(*key.expression, *call.arguments[0])) continue;
+      diagnostics_.Fail(at, "with DISTINCT, " + call.name + " can be ordered only by its argument");
+    }
+    if (call.order.empty()) call.order = {{typing_.Resolve(at, call.arguments[0])}};
+  }
+  for (ExpressionPtr& argument : call.arguments)
+    argument = typing_.Call(at, "to_jsonb", {argument});
+  auto text = [](std::string_view bytes) { return MakeConstant(Type::kText, Value::Bytes(bytes)); };
+  ExpressionPtr item = typing_.Cast(
+      at, typing_.Call(at, object ? "jsonb_build_object" : "jsonb_build_array", call.arguments),
+      Type::kText);
+  item =
+      typing_.Call(at, "left", {typing_.Call(at, "substr", {item, MakeBigint(2)}), MakeBigint(-1)});
+  item = Filtered(at, call, item);
+  call.order.push_back({item});
+  ExpressionPtr items = AddOrdered({call.distinct ? OrderedAggregate::Kind::kStringAggDistinct
+                                                  : OrderedAggregate::Kind::kStringAgg,
+                                    item, std::move(call.order), text(",")},
+                                   call.name, Type::kText);
+  items = typing_.Call(at, "||", {text(object ? "{" : "["), items});
+  return typing_.Cast(at, typing_.Call(at, "||", {items, text(object ? "}" : "]")}), Type::kJson);
+}
+
+ExpressionPtr Aggregates::AddGroupingCall(const Syntax& at, Expressions arguments) {
+  for (const GroupingCall& call : grouping_calls_) {
+    if (std::ranges::equal(call.arguments, arguments,
+                           [](const auto& a, const auto& b) { return AreSame(*a, *b); }))
+      return catalog_.Reference(call.column);
+  }
+  grouping_calls_.push_back({&at, std::move(arguments), catalog_.Add("grouping", Type::kBigint)});
+  return catalog_.Reference(grouping_calls_.back().column);
+}
+
 uint32_t Aggregates::Accumulate(Accumulator::Kind kind, const ExpressionPtr& argument) {
   static constexpr std::array kNames = {"count", "sum", "min", "max", "any"};
   std::vector<Accumulator>& all = aggregation_.accumulators;
@@ -208,7 +262,8 @@ ExpressionPtr Aggregates::AddOrdered(OrderedAggregate aggregate, const std::stri
   return catalog_.Reference(ordered_.back());
 }
 
-RelationPtr Aggregates::Group(RelationPtr input, Expressions* keys) {
+RelationPtr Aggregates::Group(RelationPtr input, Expressions* keys,
+                              std::vector<std::string> seeds) {
   aggregation_.keys = *keys;
   std::vector<uint32_t> columns;
   for (ExpressionPtr& key : *keys) {
@@ -218,7 +273,8 @@ RelationPtr Aggregates::Group(RelationPtr input, Expressions* keys) {
   }
   columns.insert(columns.end(), accumulated_.begin(), accumulated_.end());
   columns.insert(columns.end(), ordered_.begin(), ordered_.end());
-  return MakeRelation(Grouping{std::move(input), std::move(aggregation_), std::move(columns)});
+  return MakeRelation(
+      Grouping{std::move(input), std::move(aggregation_), std::move(columns), std::move(seeds)});
 }
 
 }  // namespace kvd::sql

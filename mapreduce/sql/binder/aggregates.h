@@ -20,6 +20,13 @@ struct AggregateCall {
   bool within_group = false;
 };
 
+struct GroupingCall {
+  const Syntax* at;
+  Expressions arguments;
+  uint32_t column;
+};
+
+bool IsSameSortKey(const SortKey& a, const SortKey& b);
 bool IsAggregate(const std::string& name);
 
 class Aggregates {
@@ -30,12 +37,17 @@ class Aggregates {
 
   // Returns the call's result, in terms of the columns that Group yields.
   ExpressionPtr Add(const Syntax& at, AggregateCall call);
-  bool empty() const { return accumulated_.empty() && ordered_.empty(); }
-  // Whether the column is 0, rather than NULL, for no rows.
-  bool IsCount(uint32_t column) const { return counts_.contains(column); }
+  // Returns the column of a call of GROUPING, which the caller of Group must compute.
+  ExpressionPtr AddGroupingCall(const Syntax& at, Expressions arguments);
+  bool empty() const { return accumulated_.empty() && ordered_.empty() && grouping_calls_.empty(); }
 
-  // Groups `input`, and replaces each key by the column that has its value. The last call.
-  RelationPtr Group(RelationPtr input, Expressions* keys);
+  const Aggregation& aggregation() const { return aggregation_; }
+  // The column of each accumulator.
+  const std::vector<uint32_t>& accumulated() const { return accumulated_; }
+  const std::vector<GroupingCall>& grouping_calls() const { return grouping_calls_; }
+
+  // Groups `input`, and replaces each key by the column that has its value. Call it once.
+  RelationPtr Group(RelationPtr input, Expressions* keys, std::vector<std::string> seeds = {});
 
  private:
   ExpressionPtr AddUnary(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
@@ -43,6 +55,7 @@ class Aggregates {
   ExpressionPtr AddVariance(const Syntax& at, const std::string& name, const ExpressionPtr& value);
   ExpressionPtr AddPercentile(const Syntax& at, const AggregateCall& call);
   ExpressionPtr AddStringAgg(const Syntax& at, AggregateCall call);
+  ExpressionPtr AddJsonAgg(const Syntax& at, AggregateCall call);
   ExpressionPtr AddCount(const ExpressionPtr& value, bool distinct);
   ExpressionPtr Filtered(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
   ExpressionPtr Mismatch(const Syntax& at, const AggregateCall& call);
@@ -58,7 +71,7 @@ class Aggregates {
   // The columns of the accumulators, and of the ordered aggregates.
   std::vector<uint32_t> accumulated_;
   std::vector<uint32_t> ordered_;
-  ColumnSet counts_;
+  std::vector<GroupingCall> grouping_calls_;
 };
 
 }  // namespace kvd::sql

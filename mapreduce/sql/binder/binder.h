@@ -1,6 +1,8 @@
 // Resolves the names and types of a SELECT, and turns its subqueries into joins. Pure.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,6 +10,8 @@
 #include "mapreduce/sql/binder/aggregates.h"
 #include "mapreduce/sql/binder/scope.h"
 #include "mapreduce/sql/binder/typing.h"
+#include "mapreduce/sql/binder/windows.h"
+#include "mapreduce/sql/logical/dependent_join.h"
 #include "mapreduce/sql/logical/relation.h"
 #include "proto/types/table_descriptor.h"
 
@@ -39,8 +43,12 @@ class Binder {
   LogicalQuery Bind(const Syntax& select);
 
  private:
-  // The joins that the subqueries of an expression need, still without their left input.
-  using PendingJoins = std::vector<Joined>;
+  // A join with a subquery, still without its left input.
+  struct PendingJoin {
+    Joined join;
+    OuterValues outer;  // that its right side still reads
+  };
+  using PendingJoins = std::vector<PendingJoin>;
 
   // The place of an expression.
   struct Place {
@@ -50,38 +58,73 @@ class Binder {
     PendingJoins* joins = nullptr;        // null: subqueries are not allowed
     Aggregates* aggregates = nullptr;     // null: aggregates are not allowed
     PendingJoins* input_joins = nullptr;  // for the arguments of aggregates
-    bool correlates = false;              // it may read the columns of `outer`
+    Windows* windows = nullptr;           // null: window functions are not allowed
+    const Syntax* named_windows = nullptr;
+    std::optional<Unnesting>* expansion = nullptr;  // null: no set-returning function is allowed
   };
   struct From {
     RelationPtr relation = MakeRelation(SingleRow());
     Scope scope;
   };
-  enum class Use { kRows, kExists, kAny, kScalar };
   struct Selected {
     RelationPtr relation = MakeRelation(SingleRow());
-    Expressions values;  // columns, except for a correlated aggregate
+    Expressions values;  // columns, once the SELECT is complete
     std::vector<std::string> names;
-    // Conditions on columns of the enclosing query, which `relation` has not applied.
-    Expressions correlations;
+    // For each value: the quoted literal or NULL that it is, to which a UNION gives a type; or
+    // null.
+    Expressions literals;
   };
+  // A subquery in an expression.
+  struct Subquery {
+    PendingJoin rows;
+    Expressions values;
+  };
+  enum class Use { kExists, kAny, kScalar };
   struct CommonTable {
     const Syntax* definition;
     size_t visible;  // the number of common tables before it
+    const Place* outer;
   };
+  using GroupingSet = std::set<size_t>;  // indexes of keys
   struct Clauses;
 
   // binder_select.cc
-  Selected BindSelect(const Syntax& select, const Place* outer, Use use);
+  Selected BindSelect(const Syntax& select, const Place* outer);
   bool CheckClauses(const Syntax& select);
-  void BindWhere(const Syntax& where, Place place, Clauses* clauses);
+  Selected BindSimpleSelect(const Syntax& select, const Place* outer);
+  RelationPtr BindWhere(const Syntax& where, Place place, RelationPtr input);
   void BindTargets(const Syntax& targets, const Place& place, Selected* selected);
   ExpressionPtr FindTarget(const Syntax& item, const Selected& selected, const char* clause);
-  void BindGroupBy(const Syntax& list, Place place, Clauses* clauses);
-  void ApplyGrouping(const Syntax& select, Aggregates& aggregates, Clauses* clauses);
-  void ApplyDistinct(const Syntax& select, Clauses* clauses);
-  uint64_t BindCount(const Syntax& count, const char* clause, uint64_t absent);
-  void ComputeColumns(Selected* selected);
   std::vector<SortKey> BindOrder(const Syntax& list, const Place& place, const Selected* targets);
+  Ordering BindOrdering(const Syntax& select, const Place& place, const Selected& targets);
+  uint64_t BindCount(const Syntax& count, const char* clause, uint64_t absent);
+  void BindDistinctOn(const Syntax& list, const Place& place, Clauses* clauses);
+  void ApplyDistinct(const Syntax& select, Clauses* clauses);
+  void ComputeColumns(Selected* selected);
+  Selected Finish(Selected selected, Ordering ordering);
+
+  // binder_grouping.cc
+  void BindGroupBy(const Syntax& select, Place place, Clauses* clauses);
+  std::vector<GroupingSet> BindGroupingSets(const Syntax& item, const Place& place,
+                                            Clauses* clauses);
+  GroupingSet BindGroupKeys(const Syntax& item, const Place& place, Clauses* clauses);
+  // Returns the values of the keys in the groups.
+  Expressions GroupBySets(Clauses* clauses);
+  void ApplyGrouping(const Syntax& select, Clauses* clauses);
+
+  // binder_set_operations.cc
+  Selected BindValues(const Syntax& lists, const Place* outer);
+  Selected BindSetOperation(const Syntax& select, const Place* outer);
+  Selected Concatenate(const Syntax& at, std::vector<Selected> branches, const std::string& use);
+  void GroupRows(Aggregates aggregates, Selected* rows);
+  void UnifyColumns(const Syntax& at, std::vector<Selected>* branches, const std::string& use);
+  // The last two values of `rows` are not NULL in the rows of the left and the right operand.
+  Selected CompareCounts(const Syntax& select, Selected rows);
+
+  // binder_windows.cc
+  ExpressionPtr BindWindowCall(const Syntax& node, const std::string& name, const Place& place);
+  WindowDefinition BindWindow(const Syntax& over, const Syntax& named, const Place& place);
+  FrameBound BindFrameBound(const Syntax& window, bool is_end, const std::vector<SortKey>& order);
 
   // binder_from.cc
   From BindFromList(const Syntax& list, const Place* outer);
@@ -91,12 +134,27 @@ class Binder {
   From BindScan(const std::string& prefix, ScanSource source);
   From BindCollection(const Syntax& at, const std::string& records);
   From BindDerived(const Syntax& select, const Place* outer);
+  From BindTableFunction(const Syntax& range, const Place* outer);
+  void Rename(const Syntax& at, const std::string& table, const Syntax& names, Scope* scope);
+  bool CountRelation(const Syntax& at);
+
+  // binder_joins.cc
   From BindJoin(const Syntax& join, const Place* outer);
   Expressions BindUsing(const Syntax& join, From* left, From* right);
   From Combine(From left, const Syntax& item, const Place* outer);
-  From BindUnnest(From left, const Syntax& range, const Place* outer);
-  void Rename(const Syntax& at, const std::string& table, const Syntax& names, Scope* scope);
-  bool CountRelation(const Syntax& at);
+  From BindRightSide(const From& left, const Syntax& item, const Place* outer);
+  RelationPtr JoinLaterally(const Syntax& at, Joined join);
+
+  // binder_rows.cc
+  // The fields of a row constructor or the columns of a subquery; otherwise one value.
+  Expressions BindRow(const Syntax& node, const Place& place);
+  ExpressionPtr BindRowOperator(const Syntax& node, const Place& place);
+  bool CheckSameWidth(const Syntax& at, const Expressions& left, const Expressions& right);
+  ExpressionPtr CompareRows(const Syntax& at, uint32_t outcomes, const Expressions& left,
+                            const Expressions& right);
+  ExpressionPtr AreDistinct(const Syntax& at, const Expressions& left, const Expressions& right);
+  // Whether some (kOr) or all (kAnd) of the fields are NULL.
+  ExpressionPtr TestNulls(const Syntax& at, Expression::Kind kind, const Expressions& row);
 
   // binder_expression.cc
   ExpressionPtr BindExpression(const Syntax& node, const Place& place);
@@ -119,14 +177,25 @@ class Binder {
                                   const ExpressionPtr& operand, const Place& place);
   ExpressionPtr BindFunction(const Syntax& node, const Place& place);
   ExpressionPtr BindAggregate(const Syntax& node, const std::string& name, const Place& place);
+  AggregateCall BindCall(const Syntax& node, const std::string& name, const Place& place);
+  ExpressionPtr BindGroupingCall(const Syntax& node, const Place& place);
+  ExpressionPtr BindSetReturning(const Syntax& node, const std::string& name, const Place& place);
   ExpressionPtr BindClock(const Syntax& node, const std::string& name);
 
   // binder_subqueries.cc
   ExpressionPtr BindSubquery(const Syntax& node, const Place& place);
-  ExpressionPtr BindAny(const Syntax& node, const Selected& rows, const Place& place);
-  ExpressionPtr AddMark(const Selected& rows, ExpressionPtr condition, const Place& place);
-  Selected Decorrelate(const Syntax& select, Aggregates& aggregates, Clauses clauses, Use use);
-  static RelationPtr Attach(RelationPtr left, PendingJoins joins);
+  Subquery BindSubselect(const Syntax& node, const Place& place, Use use);
+  Expressions BindScalar(const Syntax& node, const Place& place);
+  ExpressionPtr BindAny(const Syntax& node, const Place& place);
+  ExpressionPtr BindAnyUnknown(const Syntax& node, const Expressions& operands,
+                               const Subquery& subquery, const ExpressionPtr& comparison,
+                               const Place& place);
+  ExpressionPtr AddMark(PendingJoin rows, const Expressions& conditions, const Place& place);
+  // Prepares the join of a right side that may read the columns `outer`.
+  PendingJoin Decorrelate(Joined join, const ColumnSet& outer);
+  // `filters` will be applied to the result.
+  RelationPtr Attach(const Syntax& at, RelationPtr left, PendingJoins joins,
+                     const Expressions& filters = {});
 
   const jobs::Query& query_;
   const std::vector<TablePart>& parts_;
@@ -142,11 +211,16 @@ class Binder {
 
 // A SELECT whose clauses are bound, and are being applied to `selected.relation`.
 struct Binder::Clauses {
+  Aggregates aggregates;
+  Windows windows;
   Selected selected;
   PendingJoins input_joins;   // below the grouping
   PendingJoins output_joins;  // above it
   Expressions keys;
+  std::vector<GroupingSet> sets;
   ExpressionPtr having;  // may be null
+  std::optional<Unnesting> expansion;
+  Expressions distinct_on;
   Ordering ordering;
 };
 

@@ -19,6 +19,7 @@ ExpressionPtr Binder::BindExpression(const Syntax& node, const Place& place) {
   if (kind == "CaseExpr") return BindCase(node, place);
   if (kind == "TypeCast") return BindCast(node, place);
   if (kind == "FuncCall") return BindFunction(node, place);
+  if (kind == "GroupingFunc") return BindGroupingCall(node, place);
   if (kind == "SubLink") return BindSubquery(node, place);
   if (kind == "A_Indirection") return BindSubscripts(node, place);
   if (kind == "SQLValueFunction") return BindClock(node, node["op"].text);
@@ -55,11 +56,7 @@ ExpressionPtr Binder::BindColumn(const Syntax& node, const Place& place) {
     ExpressionPtr column = level->scope->Find(node, table, names.back(), diagnostics_);
     if (column == nullptr && !table.empty() && level->scope->HasTable(table))
       return diagnostics_.Fail(node, level->scope->Missing(table, names.back()));
-    if (column == nullptr) continue;
-    if (level == &place || (place.correlates && level == place.outer)) return column;
-    return diagnostics_.Refuse(
-        node, "this reference to an enclosing query",
-        "a subquery can refer only to the query directly around it, and only in its WHERE");
+    if (column != nullptr) return column;
   }
   return diagnostics_.Fail(node, place.scope->Missing(table, names.back()));
 }
@@ -71,24 +68,21 @@ ExpressionPtr Binder::BindOperator(const Syntax& node, const Place& place) {
   if (kind == "AEXPR_OP_ANY" || kind == "AEXPR_OP_ALL")
     return diagnostics_.Refuse(node, "ANY or ALL with an array", "use IN (...)");
   if (!node["lexpr"]) return typing_.Call(node, name, {BindExpression(node["rexpr"], place)});
+  if (node["lexpr"].kind == "RowExpr" || node["rexpr"].kind == "RowExpr")
+    return BindRowOperator(node, place);
   ExpressionPtr left = BindExpression(node["lexpr"], place);
   if (kind == "AEXPR_IN") return BindIn(node, left, place);
   if (kind.find("BETWEEN") != std::string::npos) return BindBetween(node, left, place);
   ExpressionPtr right = BindExpression(node["rexpr"], place);
-  auto operation = [&](Expression::Kind what, Expressions arguments) {
-    return typing_.Operation(node, what, std::move(arguments));
-  };
   if (kind == "AEXPR_NULLIF") {
     Expressions sides = typing_.Unify(node, {left, right}, "NULLIF");
-    return operation(Expression::Kind::kCase, {typing_.Compare(node, kEqual, sides[0], sides[1]),
-                                               MakeConstant(sides[0]->type, {}), sides[0]});
+    return typing_.Operation(node, Expression::Kind::kCase,
+                             {typing_.Compare(node, kEqual, sides[0], sides[1]),
+                              MakeConstant(sides[0]->type, {}), sides[0]});
   }
   if (kind == "AEXPR_DISTINCT" || kind == "AEXPR_NOT_DISTINCT") {
     uint32_t outcomes = kind == "AEXPR_DISTINCT" ? kLess | kGreater : kEqual;
-    return operation(Expression::Kind::kCoalesce,
-                     {typing_.Compare(node, outcomes, left, right),
-                      typing_.Compare(node, outcomes, MakeIsNull(typing_.Resolve(node, left)),
-                                      MakeIsNull(typing_.Resolve(node, right)))});
+    return typing_.CompareWithNulls(node, outcomes, left, right);
   }
   if (uint32_t outcomes = OutcomesOf(name)) return typing_.Compare(node, outcomes, left, right);
   // With a literal, || would be the concatenation of JSON values.
@@ -156,6 +150,12 @@ ExpressionPtr Binder::BindBoolean(const Syntax& node, const Place& place) {
 ExpressionPtr Binder::BindTest(const Syntax& node, const Place& place) {
   bool of_null = node.kind == "NullTest";
   const std::string& test = node[of_null ? "nulltesttype" : "booltesttype"].text;
+  if (of_null && node["arg"].kind == "RowExpr") {
+    const Expressions row = BindRow(node["arg"], place);
+    if (test == "IS_NULL") return TestNulls(node, Expression::Kind::kAnd, row);
+    return typing_.Operation(node, Expression::Kind::kNot,
+                             {TestNulls(node, Expression::Kind::kOr, row)});
+  }
   ExpressionPtr result = of_null ? typing_.Resolve(node, BindExpression(node["arg"], place))
                                  : BindCondition(node["arg"], place, "IS TRUE");
   if (of_null || test.ends_with("UNKNOWN")) {

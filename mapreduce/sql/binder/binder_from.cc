@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/set_returning.h"
 #include "mapreduce/sql/binder/tables.h"
 #include "proto/foundation/encoding/bytes.h"
 
@@ -13,12 +14,6 @@ namespace {
 std::string FunctionOfRange(const Syntax& range) {
   std::vector<std::string> names = CallOf(range)["funcname"].Strings();
   return names.empty() ? "" : names.back();
-}
-
-bool IsUnnest(const Syntax& item) {
-  std::string name = item.kind == "RangeFunction" ? FunctionOfRange(item) : "";
-  return name == "jsonb_array_elements" || name == "jsonb_array_elements_text" ||
-         name == "json_array_elements" || name == "json_array_elements_text";
 }
 
 std::string AliasOr(const Syntax& item, const std::string& name) {
@@ -45,30 +40,22 @@ Binder::From Binder::BindFromList(const Syntax& list, const Place* outer) {
   return from;
 }
 
-// The cross product.
-Binder::From Binder::Combine(From left, const Syntax& item, const Place* outer) {
-  if (IsUnnest(item)) return BindUnnest(std::move(left), item, outer);
-  From right = BindFromItem(item, outer);
-  left.scope.Append(item, right.scope, diagnostics_);
-  left.relation = MakeRelation(Joined{JoinKind::kInner, left.relation, right.relation});
-  return left;
-}
-
 Binder::From Binder::BindFromItem(const Syntax& item, const Place* outer) {
   if (item.kind == "JoinExpr") return BindJoin(item, outer);
-  if (IsUnnest(item)) return BindUnnest({}, item, outer);
+  if (item.kind == "RangeFunction" && IsSetReturning(FunctionOfRange(item)))
+    return BindTableFunction(item, outer);
   From from;
   std::string name;
   if (item.kind == "RangeVar") {
     name = item["relname"].text;
     from = BindName(item);
   } else if (item.kind == "RangeSubselect") {
-    if (item["lateral"].number != 0) diagnostics_.Refuse(item, "a LATERAL subquery");
     from = BindDerived(item["subquery"], outer);
   } else if (item.kind != "RangeFunction") {
     diagnostics_.RefuseNode(item);
   } else if (auto call = PrefixOfCall(item, query_, diagnostics_)) {
     name = FunctionOfRange(item);
+    if (item["ordinality"]) diagnostics_.Refuse(item, "WITH ORDINALITY for " + name);
     for (const Syntax& argument : CallOf(item)["args"].children) {
       if (argument.kind == "ParamRef") BindParameter(argument);
     }
@@ -81,8 +68,8 @@ Binder::From Binder::BindFromItem(const Syntax& item, const Place* outer) {
 }
 
 void Binder::Rename(const Syntax& at, const std::string& table, const Syntax& names, Scope* scope) {
-  if (at["ordinality"] || at["is_rowsfrom"] || at["coldeflist"])
-    diagnostics_.Refuse(at, "WITH ORDINALITY, ROWS FROM or a column definition list");
+  if (at["is_rowsfrom"] || at["coldeflist"])
+    diagnostics_.Refuse(at, "ROWS FROM or a column definition list");
   std::vector<std::string> aliases = names.Strings();
   size_t next = 0;
   for (ScopeColumn& column : scope->columns) {
@@ -103,7 +90,7 @@ Binder::From Binder::BindName(const Syntax& name) {
   CommonTable table = *found;
   std::vector<CommonTable> all = common_tables_;
   common_tables_.resize(table.visible);
-  From from = BindDerived((*table.definition)["ctequery"], nullptr);
+  From from = BindDerived((*table.definition)["ctequery"], table.outer);
   common_tables_ = std::move(all);
   Rename(*table.definition, name["relname"].text, (*table.definition)["aliascolnames"],
          &from.scope);
@@ -177,7 +164,7 @@ Binder::From Binder::BindScan(const std::string& prefix, ScanSource source) {
 }
 
 Binder::From Binder::BindDerived(const Syntax& select, const Place* outer) {
-  Selected selected = BindSelect(select, outer, Use::kRows);
+  Selected selected = BindSelect(select, outer);
   From from{selected.relation};
   // Each column gets its own reference, by which BindTargets finds its name.
   for (size_t i = 0; i < selected.values.size(); ++i)
@@ -186,75 +173,32 @@ Binder::From Binder::BindDerived(const Syntax& select, const Place* outer) {
   return from;
 }
 
-Binder::From Binder::BindUnnest(From left, const Syntax& range, const Place* outer) {
+Binder::From Binder::BindTableFunction(const Syntax& range, const Place* outer) {
   const Syntax& call = CallOf(range);
-  std::string function = FunctionOfRange(range);
-  Expressions arguments = BindList(call["args"], {&left.scope, outer, "FROM"});
-  if (arguments.size() != 1) diagnostics_.Fail(call, function + " takes one argument");
-  if (!CountRelation(call)) return left;
-  UnnestStep step{typing_.Convert(call, arguments[0], Type::kJson, function),
-                  function.ends_with("_text")};
-  std::string table = AliasOr(range, function);
-  uint32_t column = catalog_.Add(table, step.as_text ? Type::kText : Type::kJson);
-  ExpressionPtr element = catalog_.Reference(column);
-  Scope scope{{{"", "value", element}, {"", table, element, /*hidden=*/true}}};
-  Rename(range, table, range["alias"]["colnames"], &scope);
-  left.scope.Append(range, scope, diagnostics_);
-  left.relation = MakeRelation(Unnesting{left.relation, std::move(step), column});
-  return left;
-}
-
-// Returns the conditions. The merged columns come first, and have the values of the outer side.
-Expressions Binder::BindUsing(const Syntax& join, From* left, From* right) {
-  Expressions conditions;
-  std::vector<ScopeColumn> merged;
-  for (const std::string& name : join["usingClause"].Strings()) {
-    Expressions sides;
-    for (From* side : {left, right}) {
-      ExpressionPtr value = side->scope.Find(join["rarg"], "", name, diagnostics_);
-      if (value == nullptr) value = diagnostics_.Fail(join["rarg"], side->scope.Missing("", name));
-      for (ScopeColumn& column : side->scope.columns) column.merged |= column.value == value;
-      sides.push_back(std::move(value));
-    }
-    sides = typing_.Unify(join["rarg"], std::move(sides), "JOIN/USING");
-    conditions.push_back(typing_.Compare(join["rarg"], kEqual, sides[0], sides[1]));
-    merged.push_back({"", name, sides[join["jointype"].text == "JOIN_RIGHT" ? 1 : 0]});
+  const std::string function = FunctionOfRange(range), table = AliasOr(range, function);
+  const Scope none;
+  const Place place =
+      outer != nullptr ? Place{outer->scope, outer->outer, "FROM"} : Place{&none, nullptr, "FROM"};
+  SetReturningCall bound =
+      BindSetReturningCall(call, function, BindList(call["args"], place), typing_, diagnostics_);
+  if (!CountRelation(call)) return {};
+  const bool is_scalar = bound.columns.size() == 1;
+  bound.step.ordinality = range["ordinality"].present;
+  if (bound.step.ordinality) bound.columns.emplace_back("ordinality", Type::kBigint);
+  From from;
+  Unnesting unnesting{from.relation, std::move(bound.step)};
+  for (const auto& [name, type] : bound.columns) {
+    unnesting.columns.push_back(
+        catalog_.Add(is_scalar && unnesting.columns.empty() ? table : name, type));
+    from.scope.columns.push_back(
+        {"", name.empty() ? table : name, catalog_.Reference(unnesting.columns.back())});
   }
-  left->scope.columns.insert(left->scope.columns.begin(), merged.begin(), merged.end());
-  return conditions;
-}
-
-Binder::From Binder::BindJoin(const Syntax& join, const Place* outer) {
-  const std::string& type = join["jointype"].text;
-  const Syntax& item = join["rarg"];
-  bool inner = type == "JOIN_INNER";
-  if (type == "JOIN_FULL") diagnostics_.Refuse(item, "FULL JOIN");
-  if (join["isNatural"]) diagnostics_.Refuse(item, "NATURAL JOIN", "use USING");
-  if (join["alias"] || join["join_using_alias"]) diagnostics_.Refuse(item, "an alias of a join");
-  if (IsUnnest(item) && (!inner || join["usingClause"]))
-    diagnostics_.Refuse(item, "an outer join or USING with " + FunctionOfRange(item));
-  From left = BindFromItem(join["larg"], outer);
-  PendingJoins subqueries;
-  auto bind_on = [&] {
-    if (!join["quals"]) return Expressions();
-    Place place{&left.scope, outer, inner ? "ON" : "the condition of an outer join",
-                inner ? &subqueries : nullptr};
-    return Conjuncts(BindCondition(join["quals"], place, "JOIN/ON"));
-  };
-  if (inner && !join["usingClause"]) {
-    left = Combine(std::move(left), item, outer);
-    Expressions conditions = bind_on();
-    left.relation = MakeRelation(Selection{Attach(left.relation, subqueries), conditions});
-    return left;
-  }
-  From right = BindFromItem(item, outer);
-  Joined joined{inner ? JoinKind::kInner : JoinKind::kLeft, left.relation, right.relation,
-                BindUsing(join, &left, &right)};
-  left.scope.Append(item, right.scope, diagnostics_);
-  if (join["quals"]) joined.conditions = bind_on();
-  if (type == "JOIN_RIGHT") std::swap(joined.left, joined.right);
-  left.relation = MakeRelation(std::move(joined));
-  return left;
+  // The table's name also stands for its only column.
+  if (is_scalar)
+    from.scope.columns.push_back({"", table, from.scope.columns[0].value, /*hidden=*/true});
+  Rename(range, table, range["alias"]["colnames"], &from.scope);
+  from.relation = MakeRelation(std::move(unnesting));
+  return from;
 }
 
 }  // namespace kvd::sql

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/set_returning.h"
 
 namespace kvd::sql {
 namespace {
@@ -115,23 +116,25 @@ ExpressionPtr Binder::BindTypeModifiers(const Syntax& node, const std::string& n
 ExpressionPtr Binder::BindFunction(const Syntax& node, const Place& place) {
   std::vector<std::string> names = node["funcname"].Strings();
   std::string name = names.back();
-  if (node["over"])
-    return diagnostics_.Refuse(node, absl::StrCat("window function ", name, " (OVER)"));
   if (node["func_variadic"]) return diagnostics_.Refuse(node, "VARIADIC");
   if (names.size() > 1 && names[0] != "pg_catalog")
     return diagnostics_.Refuse(node, absl::StrCat("function ", names[0], ".", name));
+  if (node["over"]) return BindWindowCall(node, name, place);
+  if (IsWindowFunction(name) && !node["agg_within_group"])
+    return diagnostics_.Fail(node,
+                             absl::StrCat("window function ", name, " requires an OVER clause"));
   if (IsAggregate(name)) return BindAggregate(node, name, place);
   if (node["agg_star"] || node["agg_distinct"] || node["agg_order"] || node["agg_filter"])
     return diagnostics_.Refuse(node, "aggregate function " + name);
-  if (name.find("_array_elements") != std::string::npos)
-    return diagnostics_.Refuse(node, name + " outside FROM", "write FROM t, " + name + "(t.x) e");
+  if (IsSetReturning(name)) return BindSetReturning(node, name, place);
   Expressions arguments = BindList(node["args"], place);
   if (name == "now" && arguments.empty()) return BindClock(node, "SVFOP_CURRENT_TIMESTAMP");
   if (name == "date" && arguments.size() == 1) return typing_.Cast(node, arguments[0], Type::kDate);
   if (name.starts_with("json_") && !FindFunctions("jsonb" + name.substr(4)).empty())
     name.insert(4, "b");
   for (ExpressionPtr& argument : arguments) {
-    if (name != "concat" && name != "concat_ws") break;
+    if (name.starts_with("jsonb_build_")) argument = typing_.Call(node, "to_jsonb", {argument});
+    if (name != "concat" && name != "concat_ws") continue;
     bool is_truth = argument->type == Type::kBoolean;
     argument = typing_.Cast(node, argument, Type::kText);
     // These functions use the output form of a boolean, t or f.
@@ -148,14 +151,62 @@ ExpressionPtr Binder::BindAggregate(const Syntax& node, const std::string& name,
     return diagnostics_.Fail(node,
                              absl::StrCat("aggregate functions are not allowed in ", place.clause));
   Place inner{place.scope, place.outer, "an aggregate function", place.input_joins};
-  AggregateCall call{name, BindList(node["args"], inner),
-                     BindOrder(node["agg_order"], inner, nullptr)};
-  if (node["agg_filter"]) call.filter = BindCondition(node["agg_filter"], inner, "FILTER");
+  AggregateCall call = BindCall(node, name, inner);
+  if (diagnostics_.failed()) return MakeConstant(Type::kUnknown, {});
+  if (place.outer != nullptr) {
+    // In SQL, such an aggregate belongs to the enclosing query.
+    ColumnSet read;
+    AddColumns(call.arguments, &read);
+    for (const SortKey& key : call.order) AddColumns(*key.expression, &read);
+    if (call.filter != nullptr) AddColumns(*call.filter, &read);
+    const bool reads_own = !Intersection(read, place.scope->Columns()).empty();
+    for (const Place* level = place.outer; level != nullptr && !reads_own; level = level->outer) {
+      if (!Intersection(read, level->scope->Columns()).empty())
+        return diagnostics_.Refuse(node, "an aggregate of only the enclosing query's columns");
+    }
+  }
+  return place.aggregates->Add(node, std::move(call));
+}
+
+AggregateCall Binder::BindCall(const Syntax& node, const std::string& name, const Place& place) {
+  AggregateCall call{name, BindList(node["args"], place),
+                     BindOrder(node["agg_order"], place, nullptr)};
+  if (node["agg_filter"]) call.filter = BindCondition(node["agg_filter"], place, "FILTER");
   call.star = node["agg_star"].number != 0;
   call.distinct = node["agg_distinct"].number != 0;
   call.within_group = node["agg_within_group"].number != 0;
-  if (diagnostics_.failed()) return MakeConstant(Type::kUnknown, {});
-  return place.aggregates->Add(node, std::move(call));
+  return call;
+}
+
+ExpressionPtr Binder::BindGroupingCall(const Syntax& node, const Place& place) {
+  constexpr size_t kArgumentsMax = 31;
+  if (place.aggregates == nullptr)
+    return diagnostics_.Fail(node, absl::StrCat("GROUPING is not allowed in ", place.clause));
+  if (node["args"].children.size() > kArgumentsMax)
+    return diagnostics_.Fail(
+        node, absl::StrCat("GROUPING can have at most ", kArgumentsMax, " arguments"));
+  return place.aggregates->AddGroupingCall(
+      node, BindList(node["args"], {place.scope, place.outer, "GROUPING"}));
+}
+
+// In the select list. The rows are expanded after all other clauses but DISTINCT and ORDER BY.
+ExpressionPtr Binder::BindSetReturning(const Syntax& node, const std::string& name,
+                                       const Place& place) {
+  if (place.expansion == nullptr)
+    return diagnostics_.Fail(
+        node, absl::StrCat("set-returning functions are not allowed in ", place.clause));
+  SetReturningCall call =
+      BindSetReturningCall(node, name, BindList(node["args"], place), typing_, diagnostics_);
+  if (place.expansion->has_value() || call.columns.size() > 1) {
+    return diagnostics_.Refuse(node,
+                               place.expansion->has_value()
+                                   ? "a second set-returning function outside FROM"
+                                   : name + " outside FROM",
+                               "write FROM t, " + name + "(...) e");
+  }
+  const uint32_t column = catalog_.Add(name, call.columns[0].second);
+  *place.expansion = {nullptr, std::move(call.step), {column}};
+  return catalog_.Reference(column);
 }
 
 // `name`: of an SQLValueFunctionOp.

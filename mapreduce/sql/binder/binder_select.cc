@@ -1,76 +1,17 @@
-// The clauses of a SELECT, other than FROM.
+// The clauses of a SELECT, other than FROM and GROUP BY.
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/column_names.h"
+#include "mapreduce/sql/logical/rewrites.h"
 
 namespace kvd::sql {
-namespace {
-
-// PostgreSQL's name for a result column without an alias. Empty: there is none. A cast or a CASE
-// gives its own name only if it is not `nested` in another one.
-std::string ImpliedName(const Syntax& node, bool nested = false) {
-  static constexpr auto kNames =
-      std::to_array<std::pair<std::string_view, std::string_view>>({{"CoalesceExpr", "coalesce"},
-                                                                    {"AEXPR_NULLIF", "nullif"},
-                                                                    {"EXISTS_SUBLINK", "exists"},
-                                                                    {"IS_GREATEST", "greatest"},
-                                                                    {"IS_LEAST", "least"}});
-  for (const auto& [kind, name] : kNames) {
-    if (kind == node.kind || kind == node["kind"].text || kind == node["subLinkType"].text ||
-        kind == node["op"].text)
-      return std::string(name);
-  }
-  if (node.kind == "ColumnRef") return node["fields"].Strings().back();
-  if (node.kind == "FuncCall") return node["funcname"].Strings().back();
-  if (node.kind == "A_Indirection") return ImpliedName(node["arg"], nested);
-  if (node.kind == "SQLValueFunction")
-    return absl::AsciiStrToLower(node["op"].text.substr(node["op"].text.find('_') + 1));
-  if (node.kind == "TypeCast" || node.kind == "CaseExpr") {
-    const Syntax& inner = node[node.kind == "TypeCast" ? "arg" : "defresult"];
-    std::string name = ImpliedName(inner, /*nested=*/true);
-    if (!name.empty() || nested) return name;
-    return node.kind == "CaseExpr" ? "case" : node["typeName"]["names"].Strings().back();
-  }
-  const std::vector<Syntax>& targets = node["subselect"]["targetList"].children;
-  if (node["subLinkType"].text != "EXPR_SUBLINK" || targets.empty()) return "";
-  std::string name = targets[0]["name"] ? targets[0]["name"].text : ImpliedName(targets[0]["val"]);
-  return name.empty() ? "?column?" : name;
-}
-
-bool IsBareName(const Syntax& node) {
-  return node.kind == "ColumnRef" && node["fields"].children.size() == 1;
-}
-
-// Replaces each of `from` by the expression at its index in `to`.
-ExpressionPtr Substitute(const ExpressionPtr& expression, const Expressions& from,
-                         const Expressions& to) {
-  return Replace(expression, [&](const ExpressionPtr& part) -> ExpressionPtr {
-    for (size_t i = 0; i < from.size(); ++i) {
-      if (AreSame(*part, *from[i])) return to[i];
-    }
-    return nullptr;
-  });
-}
-
-// The first reference to a column of this name; else `node`.
-const Syntax& FindReference(const Syntax& node, const std::string& name) {
-  if (node.kind == "FuncCall" && IsAggregate(node["funcname"].Strings().back())) return node;
-  for (const Syntax& child : node.children) {
-    const Syntax& found = FindReference(child, name);
-    if (found.kind == "ColumnRef" && ImpliedName(found) == name) return found;
-  }
-  return node;
-}
-
-}  // namespace
-
 LogicalQuery Binder::Bind(const Syntax& select) {
-  Selected selected = BindSelect(select, nullptr, Use::kRows);
+  Selected selected = BindSelect(select, nullptr);
   if (selected.values.empty()) diagnostics_.Fail(select, "the query selects no column");
+  if (!selected.relation->free.empty()) diagnostics_.Refuse(select, "this use of a column");
   if (parameters_used_ < query_.parameters.size()) {
     diagnostics_.Fail(
         select, absl::StrCat(query_.parameters.size(), " parameters are given, but the query uses ",
@@ -82,18 +23,11 @@ LogicalQuery Binder::Bind(const Syntax& select) {
 }
 
 bool Binder::CheckClauses(const Syntax& select) {
-  if (select.kind != "SelectStmt") diagnostics_.RefuseNode(select);
-  const std::string& operation = select["op"].text;
-  if (select["rarg"])
-    diagnostics_.Refuse(select["rarg"], operation.substr(operation.find('_') + 1));
-  for (auto [field, feature] :
-       {std::pair("valuesLists", "VALUES"), std::pair("windowClause", "WINDOW"),
-        std::pair("lockingClause", "FOR UPDATE or FOR SHARE"),
-        std::pair("intoClause", "SELECT INTO")}) {
-    if (select[field]) diagnostics_.Refuse(select[field], feature);
-  }
-  if (select["distinctClause"].Location() >= 0)
-    diagnostics_.Refuse(select["distinctClause"], "DISTINCT ON");
+  // The operands of a set operation have no kind.
+  if (select.kind != "SelectStmt" && !select.kind.empty()) diagnostics_.RefuseNode(select);
+  if (select["lockingClause"])
+    diagnostics_.Refuse(select["lockingClause"], "FOR UPDATE or FOR SHARE");
+  if (select["intoClause"]) diagnostics_.Refuse(select["intoClause"], "SELECT INTO");
   if (select["limitOption"].text == "LIMIT_OPTION_WITH_TIES")
     diagnostics_.Refuse(select["limitCount"], "WITH TIES");
   if (select["withClause"]["recursive"].number != 0)
@@ -109,40 +43,67 @@ bool Binder::CheckClauses(const Syntax& select) {
   return CountRelation(select);
 }
 
-Binder::Selected Binder::BindSelect(const Syntax& select, const Place* outer, Use use) {
+Binder::Selected Binder::BindSelect(const Syntax& select, const Place* outer) {
   if (!CheckClauses(select)) return {};
-  size_t outer_tables = common_tables_.size();
+  const size_t outer_tables = common_tables_.size();
   for (const Syntax& table : select["withClause"]["ctes"].children)
-    common_tables_.push_back({&table, common_tables_.size()});
-  From from = BindFromList(select["fromClause"], outer);
-  Clauses clauses{.selected = {.relation = from.relation}};
-  Selected& selected = clauses.selected;
-  BindWhere(select["whereClause"],
-            {.scope = &from.scope, .outer = outer, .correlates = use != Use::kRows}, &clauses);
-  Aggregates aggregates(&typing_, &catalog_, &diagnostics_);
-  Place place{&from.scope,           outer,       "SELECT",
-              &clauses.output_joins, &aggregates, &clauses.input_joins};
-  BindTargets(select["targetList"], place, &selected);
-  BindGroupBy(select["groupClause"], place, &clauses);
-  if (select["havingClause"])
-    clauses.having = BindCondition(select["havingClause"], place, "HAVING");
-  Ordering& ordering = clauses.ordering;
-  ordering.keys = BindOrder(select["sortClause"], place, &selected);
-  ordering.offset = BindCount(select["limitOffset"], "OFFSET", 0);
-  ordering.limit = BindCount(select["limitCount"], "LIMIT", kNoLimit);
+    common_tables_.push_back({&table, common_tables_.size(), outer});
+  Selected selected;
+  if (select["rarg"] || select["valuesLists"]) {
+    selected =
+        select["rarg"] ? BindSetOperation(select, outer) : BindValues(select["valuesLists"], outer);
+    Scope result;
+    for (size_t i = 0; i < selected.values.size(); ++i)
+      result.columns.push_back({"", selected.names[i], selected.values[i]});
+    Ordering ordering = BindOrdering(select, {&result, outer, "this ORDER BY"}, selected);
+    selected = Finish(std::move(selected), std::move(ordering));
+  } else {
+    selected = BindSimpleSelect(select, outer);
+  }
   common_tables_.resize(outer_tables);
+  return diagnostics_.failed() ? Selected() : selected;
+}
+
+Binder::Selected Binder::BindSimpleSelect(const Syntax& select, const Place* outer) {
+  From from = BindFromList(select["fromClause"], outer);
+  Clauses clauses{{&typing_, &catalog_, &diagnostics_}, {&typing_, &catalog_, &diagnostics_}};
+  Selected& selected = clauses.selected;
+  selected.relation = BindWhere(select["whereClause"], {&from.scope, outer}, from.relation);
+  const Place having{
+      &from.scope,         outer, "HAVING", &clauses.output_joins, &clauses.aggregates,
+      &clauses.input_joins};
+  Place place = having;
+  place.clause = "SELECT";
+  place.windows = &clauses.windows;
+  place.named_windows = &select["windowClause"];
+  place.expansion = &clauses.expansion;
+  BindTargets(select["targetList"], place, &selected);
+  BindGroupBy(select, {&from.scope, outer}, &clauses);
+  if (select["havingClause"])
+    clauses.having = BindCondition(select["havingClause"], having, "HAVING");
+  clauses.ordering = BindOrdering(select, place, selected);
+  if (select["distinctClause"].Location() >= 0)
+    BindDistinctOn(select["distinctClause"], place, &clauses);
   if (diagnostics_.failed()) return {};
 
-  selected.relation = Attach(selected.relation, std::move(clauses.input_joins));
-  if (!selected.correlations.empty())
-    return Decorrelate(select, aggregates, std::move(clauses), use);
-  if (!aggregates.empty() || !clauses.keys.empty() || clauses.having != nullptr)
-    ApplyGrouping(select, aggregates, &clauses);
-  selected.relation = Attach(selected.relation, std::move(clauses.output_joins));
+  selected.relation = Attach(select, selected.relation, std::move(clauses.input_joins));
+  if (!clauses.aggregates.empty() || select["groupClause"] || clauses.having != nullptr)
+    ApplyGrouping(select, &clauses);
+  if (diagnostics_.failed()) return {};
+  selected.relation = Attach(select, selected.relation, std::move(clauses.output_joins));
   if (clauses.having != nullptr)
     selected.relation = MakeRelation(Selection{selected.relation, Conjuncts(clauses.having)});
+  selected.relation = clauses.windows.Apply(selected.relation);
+  if (clauses.expansion) {
+    clauses.expansion->input = selected.relation;
+    selected.relation = MakeRelation(*std::move(clauses.expansion));
+  }
   if (select["distinctClause"]) ApplyDistinct(select, &clauses);
-  Expressions computed = selected.values;
+  return Finish(std::move(selected), std::move(clauses.ordering));
+}
+
+Binder::Selected Binder::Finish(Selected selected, Ordering ordering) {
+  const Expressions computed = selected.values;
   ComputeColumns(&selected);
   for (SortKey& key : ordering.keys)
     key.expression = Substitute(key.expression, computed, selected.values);
@@ -150,21 +111,17 @@ Binder::Selected Binder::BindSelect(const Syntax& select, const Place* outer, Us
     ordering.input = selected.relation;
     selected.relation = MakeRelation(std::move(ordering));
   }
-  return std::move(selected);
+  return selected;
 }
 
-void Binder::BindWhere(const Syntax& where, Place place, Clauses* clauses) {
-  if (!where) return;
+RelationPtr Binder::BindWhere(const Syntax& where, Place place, RelationPtr input) {
+  if (!where) return input;
   PendingJoins joins;
   place.clause = "WHERE";
   place.joins = &joins;
-  ExpressionPtr condition = BindCondition(where, place, "WHERE");
-  Selection selection{Attach(clauses->selected.relation, std::move(joins))};
-  for (ExpressionPtr& conjunct : Conjuncts(condition)) {
-    bool own = ReadsOnly(*conjunct, selection.input->columns);
-    (own ? selection.conditions : clauses->selected.correlations).push_back(std::move(conjunct));
-  }
-  clauses->selected.relation = MakeRelation(std::move(selection));
+  const Expressions conditions = Conjuncts(BindCondition(where, place, "WHERE"));
+  return MakeRelation(
+      Selection{Attach(where, std::move(input), std::move(joins), conditions), conditions});
 }
 
 void Binder::BindTargets(const Syntax& targets, const Place& place, Selected* selected) {
@@ -181,7 +138,10 @@ void Binder::BindTargets(const Syntax& targets, const Place& place, Selected* se
         selected->names.push_back(column.name);
       }
     } else {
-      ExpressionPtr value = typing_.Resolve(node, BindExpression(node, place));
+      const ExpressionPtr bound = BindExpression(node, place);
+      ExpressionPtr value = typing_.Resolve(node, bound);
+      selected->literals.resize(selected->values.size());
+      selected->literals.push_back(bound != value ? bound : nullptr);
       std::string name = target["name"] ? target["name"].text : ImpliedName(node);
       // A column keeps the spelling of its header.
       for (const ScopeColumn& column : place.scope->columns) {
@@ -223,21 +183,6 @@ ExpressionPtr Binder::FindTarget(const Syntax& item, const Selected& selected, c
   return targets.Find(item, "", ImpliedName(item), diagnostics_);
 }
 
-void Binder::BindGroupBy(const Syntax& list, Place place, Clauses* clauses) {
-  place.clause = "GROUP BY";
-  place.joins = &clauses->input_joins;
-  place.aggregates = nullptr;
-  for (const Syntax& item : list.children) {
-    bool is_input =
-        IsBareName(item) && place.scope->Find(item, "", ImpliedName(item), diagnostics_);
-    ExpressionPtr key = is_input ? nullptr : FindTarget(item, clauses->selected, "GROUP BY");
-    if (key != nullptr && !ReadsOnly(*key, clauses->selected.relation->columns))
-      diagnostics_.Fail(item, "GROUP BY cannot refer to a result with an aggregate or a subquery");
-    clauses->keys.push_back(key != nullptr ? key
-                                           : typing_.Resolve(item, BindExpression(item, place)));
-  }
-}
-
 std::vector<SortKey> Binder::BindOrder(const Syntax& list, const Place& place,
                                        const Selected* targets) {
   std::vector<SortKey> keys;
@@ -255,6 +200,12 @@ std::vector<SortKey> Binder::BindOrder(const Syntax& list, const Place& place,
   return keys;
 }
 
+Ordering Binder::BindOrdering(const Syntax& select, const Place& place, const Selected& targets) {
+  return {nullptr, BindOrder(select["sortClause"], place, &targets),
+          BindCount(select["limitOffset"], "OFFSET", 0),
+          BindCount(select["limitCount"], "LIMIT", kNoLimit)};
+}
+
 uint64_t Binder::BindCount(const Syntax& count, const char* clause, uint64_t absent) {
   if (!count) return absent;
   Scope none;
@@ -266,38 +217,37 @@ uint64_t Binder::BindCount(const Syntax& count, const char* clause, uint64_t abs
   return value->value.is_null() ? absent : static_cast<uint64_t>(value->value.integer);
 }
 
-void Binder::ApplyGrouping(const Syntax& select, Aggregates& aggregates, Clauses* clauses) {
-  RelationPtr input = clauses->selected.relation;
-  Expressions grouped = clauses->keys;
-  clauses->selected.relation = aggregates.Group(input, &grouped);
-  auto rewrite = [&](ExpressionPtr& expression, const char* clause) {
-    expression = Substitute(expression, clauses->keys, grouped);
-    ColumnSet read;
-    AddColumns(*expression, &read);
-    for (uint32_t column : read) {
-      if (!input->columns.contains(column)) continue;
-      const std::string& name = catalog_.names[column];
-      diagnostics_.Fail(FindReference(select[clause], name),
-                        absl::StrCat("column ", Quoted(name), " must appear in the GROUP BY ",
-                                     "clause or be used in an aggregate function"));
-    }
-  };
-  for (ExpressionPtr& value : clauses->selected.values) rewrite(value, "targetList");
-  if (clauses->having != nullptr) rewrite(clauses->having, "havingClause");
-  for (SortKey& key : clauses->ordering.keys) rewrite(key.expression, "sortClause");
-  for (Joined& join : clauses->output_joins) {
-    for (ExpressionPtr& condition : join.conditions) rewrite(condition, "targetList");
+void Binder::BindDistinctOn(const Syntax& list, const Place& place, Clauses* clauses) {
+  for (const Syntax& item : list.children) {
+    ExpressionPtr key = FindTarget(item, clauses->selected, "DISTINCT ON");
+    clauses->distinct_on.push_back(
+        key != nullptr ? key : typing_.Resolve(item, BindExpression(item, place)));
+  }
+  Expressions unsorted = clauses->distinct_on;
+  for (const SortKey& key : clauses->ordering.keys) {
+    if (!unsorted.empty() &&
+        IndexOfSame(clauses->distinct_on, *key.expression) == clauses->distinct_on.size())
+      diagnostics_.Fail(list,
+                        "SELECT DISTINCT ON expressions must match initial ORDER BY expressions");
+    std::erase_if(unsorted,
+                  [&](const ExpressionPtr& item) { return AreSame(*item, *key.expression); });
   }
 }
 
 void Binder::ApplyDistinct(const Syntax& select, Clauses* clauses) {
   Selected& selected = clauses->selected;
-  Expressions before = selected.values;
+  if (!clauses->distinct_on.empty()) {
+    selected.relation = LimitPartitions({selected.relation, clauses->ordering.keys, 0, 1},
+                                        clauses->distinct_on, &catalog_);
+    return;
+  }
+  const Expressions before = selected.values;
+  const RelationPtr input = selected.relation;
   selected.relation =
       Aggregates(&typing_, &catalog_, &diagnostics_).Group(selected.relation, &selected.values);
   for (SortKey& key : clauses->ordering.keys) {
     key.expression = Substitute(key.expression, before, selected.values);
-    if (ReadsOnly(*key.expression, selected.relation->columns)) continue;
+    if (!ReadsAny(*key.expression, input->columns)) continue;
     diagnostics_.Fail(select["sortClause"],
                       "for SELECT DISTINCT, ORDER BY expressions must appear in the select list");
   }
@@ -307,8 +257,11 @@ void Binder::ComputeColumns(Selected* selected) {
   Computation computation{selected->relation};
   for (size_t i = 0; i < selected->values.size(); ++i) {
     ExpressionPtr& value = selected->values[i];
-    if (value->kind == Expression::Kind::kColumn) continue;
+    if (value->kind == Expression::Kind::kColumn &&
+        selected->relation->columns.contains(value->number))
+      continue;
     uint32_t column = catalog_.Add(selected->names[i], value->type);
+    typing_.InheritUntyped(column, *value);
     computation.columns.emplace_back(column, std::exchange(value, catalog_.Reference(column)));
   }
   if (!computation.columns.empty()) selected->relation = MakeRelation(std::move(computation));

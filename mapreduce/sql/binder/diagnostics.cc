@@ -21,10 +21,8 @@ constexpr std::string_view kReadOnly = "queries only read; change rows with puts
 
 constexpr auto kUnsupported = std::to_array<Unsupported>({
     {"A_ArrayExpr", "ARRAY", "use IN (...) or a JSON array"},
-    {"RowExpr", "a row constructor"},
+    {"RowExpr", "a row constructor outside a comparison"},
     {"CollateClause", "COLLATE", "text is ordered by its bytes"},
-    {"GroupingSet", "ROLLUP, CUBE or GROUPING SETS"},
-    {"GroupingFunc", "GROUPING"},
     {"NamedArgExpr", "a named argument"},
     {"RangeTableSample", "TABLESAMPLE"},
     {"RangeTableFunc", "XMLTABLE"},

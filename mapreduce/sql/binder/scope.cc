@@ -52,6 +52,12 @@ ExpressionPtr Scope::Find(const Syntax& at, const std::string& table, const std:
   return diagnostics.Fail(at, absl::StrCat("column reference ", Quoted(name), " is ambiguous"));
 }
 
+ColumnSet Scope::Columns() const {
+  ColumnSet read;
+  for (const ScopeColumn& column : columns) AddColumns(*column.value, &read);
+  return read;
+}
+
 bool Scope::HasTable(const std::string& table) const {
   return std::any_of(columns.begin(), columns.end(),
                      [&](const ScopeColumn& column) { return column.table == table; });

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "mapreduce/sql/binder/diagnostics.h"
+#include "mapreduce/sql/expression/analysis.h"
 
 namespace kvd::sql {
 
@@ -21,6 +22,8 @@ struct Scope {
   // Null if there is no such column. `table` may be empty.
   ExpressionPtr Find(const Syntax& at, const std::string& table, const std::string& name,
                      Diagnostics& diagnostics) const;
+  // The columns that its values read.
+  ColumnSet Columns() const;
   bool HasTable(const std::string& table) const;
   // The columns of * or `table`.*.
   std::vector<ScopeColumn> Expand(const std::string& table) const;

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "mapreduce/sql/expression/analysis.h"
 #include "mapreduce/sql/expression/evaluator.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -81,14 +82,17 @@ bool HasText(const Expressions& operands) {
                      [](const ExpressionPtr& item) { return item->type == Type::kText; });
 }
 
-std::string CastHint(const Expressions& operands) {
+// `equality`: the operands are only tested for it. By any other operator, a quoted number would be
+// compared as text, in which 9 follows 10.
+std::string CastHint(const Expressions& operands, bool equality = false) {
   if (!HasText(operands)) return ": add a cast";
   bool has_number = std::any_of(operands.begin(), operands.end(), [](const ExpressionPtr& item) {
     return item->kind == Expression::Kind::kConstant && item->type == Type::kBigint;
   });
-  return absl::StrCat(has_number ? ": write the constant in single quotes, add" : ": add",
-                      " a cast such as x::numeric, or change the column's type with kvctl table "
-                      "set-type");
+  return absl::StrCat(
+      has_number && equality ? ": write the constant in single quotes, add" : ": add",
+      " a cast such as x::numeric, or change the column's type with kvctl table "
+      "set-type");
 }
 
 std::string ListOverloads(std::span<const Function> overloads) {
@@ -173,7 +177,7 @@ Expressions Typing::Unify(const Syntax& at, Expressions operands, std::string_vi
         types.push_back(name);
     }
     diagnostics_.Fail(at, absl::StrCat(ToAbsl(use), " types ", absl::StrJoin(types, " and "),
-                                       " cannot be matched", CastHint(operands)));
+                                       " cannot be matched", CastHint(operands, use == "IN")));
     return operands;
   }
   for (ExpressionPtr& operand : operands) operand = Cast(at, operand, *common);
@@ -189,6 +193,12 @@ ExpressionPtr Typing::Sortable(const Syntax& at, const ExpressionPtr& operand) {
   }
   if (operand->type != Type::kJson) return Resolve(at, operand);
   return diagnostics_.Refuse(at, "ordering by jsonb", "extract a field with ->> and cast it");
+}
+
+void Typing::InheritUntyped(uint32_t column, const Expression& source) {
+  if (source.kind != Expression::Kind::kColumn) return;
+  if (auto found = untyped_.find(source.number); found != untyped_.end())
+    untyped_[column] = found->second;
 }
 
 ExpressionPtr Typing::Call(const Syntax& at, std::string_view name, Expressions arguments) {
@@ -220,16 +230,25 @@ ExpressionPtr Typing::Call(const Syntax& at, std::string_view name, Expressions 
 ExpressionPtr Typing::Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr left,
                               ExpressionPtr right) {
   Expressions sides = {std::move(left), std::move(right)};
+  const bool equality = outcomes == kEqual || outcomes == (kLess | kGreater);
   if (!CommonType(sides)) {
     return diagnostics_.Fail(
         at, absl::StrCat(Signature(kComparisonNames[outcomes], sides, /*is_operator=*/true),
-                         " does not exist", CastHint(sides)));
+                         " does not exist", CastHint(sides, equality)));
   }
   sides = Unify(at, std::move(sides), "");
   for (const ExpressionPtr& side : sides) {
-    if (outcomes != kEqual && outcomes != (kLess | kGreater)) Sortable(at, side);
+    if (!equality) Sortable(at, side);
   }
   return Fold(at, MakeCompare(outcomes, sides[0], sides[1]));
+}
+
+ExpressionPtr Typing::CompareWithNulls(const Syntax& at, uint32_t outcomes,
+                                       const ExpressionPtr& left, const ExpressionPtr& right) {
+  return Operation(
+      at, Expression::Kind::kCoalesce,
+      {Compare(at, outcomes, left, right),
+       Compare(at, outcomes, MakeIsNull(Resolve(at, left)), MakeIsNull(Resolve(at, right)))});
 }
 
 ExpressionPtr Typing::Operation(const Syntax& at, Expression::Kind kind, Expressions arguments) {

@@ -34,11 +34,16 @@ class Typing {
   ExpressionPtr Sortable(const Syntax& at, const ExpressionPtr& operand);
   // The column may hold numbers or dates, so it is ordered as text only after an explicit cast.
   void MarkUntyped(uint32_t column, const std::string& name) { untyped_[column] = name; }
+  // The column has the values of `source`, and is untyped if that is.
+  void InheritUntyped(uint32_t column, const Expression& source);
 
   // A function or an operator.
   ExpressionPtr Call(const Syntax& at, std::string_view name, Expressions arguments);
   ExpressionPtr Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr left,
                         ExpressionPtr right);
+  // IS [NOT] DISTINCT FROM.
+  ExpressionPtr CompareWithNulls(const Syntax& at, uint32_t outcomes, const ExpressionPtr& left,
+                                 const ExpressionPtr& right);
   ExpressionPtr Operation(const Syntax& at, Expression::Kind kind, Expressions arguments);
 
  private:

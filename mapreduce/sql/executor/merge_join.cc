@@ -14,8 +14,10 @@ namespace {
 // A batch of left rows spans several keys, unless a key has spilled.
 class MergeJoin final : public Consumer {
  public:
-  MergeJoin(const Join& join, TaskContext& task, Consumer* next)
+  // The rows with `right_tag` are the right side of `join`.
+  MergeJoin(const Join& join, char right_tag, TaskContext& task, Consumer* next)
       : task_(task),
+        right_tag_(right_tag),
         key_bytes_max_(task.settings.memory_bytes / 4),
         matcher_(join, task, next),
         left_(join.left_width),
@@ -28,9 +30,11 @@ class MergeJoin final : public Consumer {
       if (in->value().empty()) return MalformedRow();
       if (in->key() != key_) status = BeginKey(in->key());
       if (status.ok())
-        status = in->value()[0] == kRightTag ? AddRight(in->value()) : AddLeft(in->value());
+        status = in->value()[0] == right_tag_ ? AddRight(in->value()) : AddLeft(in->value());
     }
-    return status.ok() && in->status().ok() ? left_.Flush(this) : status;
+    // The last key gives back the disk space of its spilled rows, as the others do.
+    if (status.ok() && in->status().ok()) status = left_.Flush(this);
+    return status.ok() ? BeginKey("") : status;
   }
 
   // Receives the batches of `left_`.
@@ -99,6 +103,7 @@ class MergeJoin final : public Consumer {
   }
 
   TaskContext& task_;
+  const char right_tag_;
   const uint64_t key_bytes_max_;  // of the right rows of one key in memory
   JoinMatcher matcher_;
   RowBuffer left_;
@@ -114,12 +119,49 @@ class MergeJoin final : public Consumer {
   RightRows spilled_part_;
 };
 
-}  // namespace
+// Receives the right rows of a full join with their marks, and completes those without a match.
+class UnmatchedRows final : public Consumer {
+ public:
+  UnmatchedRows(const Join& join, Consumer* next)
+      : join_(join), next_(next), rows_(join.left_width + join.right_width) {}
 
-absl::Status RunMergeJoin(const JoinSource& source, TaskContext& task, Consumer* next) {
-  MergeJoin join(source.join, task, next);
+  absl::Status Push(const Batch& batch) override {
+    for (size_t row = 0; row < batch.rows; ++row) {
+      if (batch.columns.back()[row].is_true()) continue;
+      size_t out = rows_.AddRow();
+      for (size_t i = 0; i < join_.left_width; ++i) rows_.At(out, i) = {};
+      for (size_t i = 0; i < join_.right_width; ++i)
+        rows_.At(out, join_.left_width + i) = batch.columns[i][row];
+    }
+    return rows_.Flush(next_);
+  }
+
+ private:
+  const Join& join_;
+  Consumer* const next_;
+  RowBuffer rows_;
+};
+
+absl::Status JoinStages(const JoinSource& source, char right_tag, TaskContext& task,
+                        Consumer* next) {
+  MergeJoin join(source.join, right_tag, task, next);
   return task.ReadStages({source.join.right_stage, source.left_stage},
                          [&join](mapreduce::PairStream* in) { return join.Run(in); });
+}
+
+}  // namespace
+
+absl::Status RunSource(const JoinSource& source, TaskContext& task, Consumer* next) {
+  return JoinStages(source, kRightTag, task, next);
+}
+
+absl::Status RunSource(const FullJoinSource& source, TaskContext& task, Consumer* next) {
+  if (absl::Status joined = RunSource(source.left_join, task, next); !joined.ok()) return joined;
+  const auto& [left_stage, join] = source.left_join;
+  const Join mirrored{JoinKind::kMark, join.right_width, join.left_width, left_stage,
+                      source.mirrored};
+  UnmatchedRows unmatched(join, next);
+  return JoinStages({join.right_stage, mirrored}, kLeftTag, task, &unmatched);
 }
 
 }  // namespace kvd::sql

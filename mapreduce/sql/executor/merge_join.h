@@ -5,6 +5,8 @@
 
 namespace kvd::sql {
 
-absl::Status RunMergeJoin(const JoinSource& source, TaskContext& task, Consumer* next);
+absl::Status RunSource(const JoinSource& source, TaskContext& task, Consumer* next);
+// Reads both sides twice.
+absl::Status RunSource(const FullJoinSource& source, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

@@ -194,7 +194,7 @@ class RecordScanner {
 
 }  // namespace
 
-absl::Status RunScan(const ScanSource& source, TaskContext& task, Consumer* next) {
+absl::Status RunSource(const ScanSource& source, TaskContext& task, Consumer* next) {
   RecordScanner scanner(source, task, next);
   absl::Status status = task.options.scan(
       [&scanner](std::span<const mapreduce::Record> records) { return scanner.Add(records); });

@@ -23,14 +23,27 @@ Expressions KeysAndColumns(const ShuffleSink& sink) {
   return all;
 }
 
+class WindowPartitioner final : public mapreduce::Partitioner {
+ public:
+  uint32_t PartitionOf(std::string_view key, uint32_t partitions) const override {
+    return mapreduce::HashPartitioner().PartitionOf(PartitionKeyOf(key), partitions);
+  }
+};
+
 class ShuffleWriter final : public OutputConsumer {
  public:
-  ShuffleWriter(const ShuffleSink& sink, const TaskContext& task)
-      : sink_(sink), task_(task), inputs_(KeysAndColumns(sink), task) {}
+  // `partition_keys` is set for a WindowSink.
+  ShuffleWriter(const ShuffleSink& sink, std::optional<uint32_t> partition_keys,
+                const TaskContext& task)
+      : sink_(sink),
+        partition_keys_(partition_keys),
+        task_(task),
+        inputs_(KeysAndColumns(sink), task) {}
 
   absl::Status Open() {
     mapreduce::MapOutputOptions options = task_.options.output;
     options.partitioner = &partitioner_;
+    if (partition_keys_) options.partitioner = &window_partitioner_;
     auto output = mapreduce::MapOutput::Create(std::move(options));
     if (!output.ok()) return output.status();
     output_ = *std::move(output);
@@ -62,7 +75,13 @@ class ShuffleWriter final : public OutputConsumer {
   // False: the row is of a join's right side, and its NULL key matches nothing.
   bool MakeKey(size_t row) {
     key_.clear();
-    for (size_t i = 0; i < sink_.keys.size(); ++i) {
+    if (partition_keys_) {
+      value_.clear();
+      inputs_.AppendKeys(row, *partition_keys_, &value_);
+      Writer(&key_).Fixed32(static_cast<uint32_t>(value_.size()));
+      key_ += value_;
+    }
+    for (size_t i = partition_keys_.value_or(0); i < sink_.keys.size(); ++i) {
       const Value& value = inputs_.result().columns[i][row];
       if (sink_.right && value.is_null()) return false;
       AppendKey(sink_.keys[i].expression->type, value, sink_.keys[i].order, &key_);
@@ -100,9 +119,11 @@ class ShuffleWriter final : public OutputConsumer {
   }
 
   const ShuffleSink& sink_;
+  const std::optional<uint32_t> partition_keys_;
   const TaskContext& task_;
   Projection inputs_;
   mapreduce::HashPartitioner partitioner_;
+  WindowPartitioner window_partitioner_;
   std::unique_ptr<mapreduce::MapOutput> output_;
   std::string key_;
   std::string value_;
@@ -114,16 +135,27 @@ class ShuffleWriter final : public OutputConsumer {
   std::optional<std::string> threshold_;
 };
 
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink,
-                                                         TaskContext& task) {
-  auto writer = std::make_unique<ShuffleWriter>(sink, task);
+absl::StatusOr<std::unique_ptr<OutputConsumer>> OpenShuffle(const ShuffleSink& sink,
+                                                            std::optional<uint32_t> partition_keys,
+                                                            TaskContext& task) {
+  auto writer = std::make_unique<ShuffleWriter>(sink, partition_keys, task);
   if (absl::Status opened = writer->Open(); !opened.ok()) return opened;
   return writer;
 }
 
-absl::Status RunSorted(const SortedSource& source, TaskContext& task, Consumer* next) {
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink,
+                                                         TaskContext& task) {
+  return OpenShuffle(sink, std::nullopt, task);
+}
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const WindowSink& sink,
+                                                         TaskContext& task) {
+  return OpenShuffle(sink.shuffle, sink.partition_keys, task);
+}
+
+absl::Status RunSource(const SortedSource& source, TaskContext& task, Consumer* next) {
   return task.ReadStages({source.stage}, [&](mapreduce::PairStream* in) {
     RowBuffer rows(source.width);
     absl::Status status;

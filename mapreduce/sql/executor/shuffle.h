@@ -10,7 +10,8 @@ namespace kvd::sql {
 // The arguments outlive the result.
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink,
                                                          TaskContext& task);
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const WindowSink& sink, TaskContext& task);
 
-absl::Status RunSorted(const SortedSource& source, TaskContext& task, Consumer* next);
+absl::Status RunSource(const SortedSource& source, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

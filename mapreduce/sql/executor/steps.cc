@@ -1,9 +1,6 @@
 #include "mapreduce/sql/executor/steps.h"
 
-#include <optional>
 #include <vector>
-
-#include "mapreduce/sql/values/json.h"
 
 namespace kvd::sql {
 namespace {
@@ -56,46 +53,6 @@ class ProjectOperator final : public Consumer {
   Consumer* const next_;
 };
 
-class UnnestOperator final : public Consumer {
- public:
-  UnnestOperator(const UnnestStep& step, const TaskContext& task, Consumer* next)
-      : arrays_({step.array}, task), as_text_(step.as_text), task_(task), next_(next) {}
-
-  absl::Status Push(const Batch& batch) override {
-    absl::Status status = arrays_.Evaluate(batch);
-    size_t width = batch.columns.size();
-    if (!rows_) rows_.emplace(width + 1);
-    for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
-      const Value& array = arrays_.result().columns[0][row];
-      if (array.is_null()) continue;
-      elements_.arena.Clear();
-      std::vector<Value> elements = JsonElements(array, as_text_, elements_);
-      status = StatusOf(elements_);
-      for (size_t i = 0; i < elements.size() && status.ok(); ++i) {
-        size_t out = rows_->AddRow();
-        for (size_t column = 0; column < width; ++column)
-          rows_->At(out, column) = batch.columns[column][row];
-        rows_->At(out, width) = rows_->context().arena.Keep(elements[i]);
-        if (rows_->full()) status = Flush();
-      }
-    }
-    return status.ok() ? Flush() : status;
-  }
-
- private:
-  absl::Status Flush() {
-    absl::Status status = task_.options.pause();
-    return status.ok() ? rows_->Flush(next_) : status;
-  }
-
-  Projection arrays_;
-  const bool as_text_;
-  const TaskContext& task_;
-  Consumer* const next_;
-  Context elements_;
-  std::optional<RowBuffer> rows_;
-};
-
 }  // namespace
 
 std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Consumer* next) {
@@ -104,10 +61,6 @@ std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Co
 
 std::unique_ptr<Consumer> MakeStep(const ProjectStep& step, TaskContext& task, Consumer* next) {
   return std::make_unique<ProjectOperator>(step, task, next);
-}
-
-std::unique_ptr<Consumer> MakeStep(const UnnestStep& step, TaskContext& task, Consumer* next) {
-  return std::make_unique<UnnestOperator>(step, task, next);
 }
 
 }  // namespace kvd::sql

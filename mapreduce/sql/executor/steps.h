@@ -10,6 +10,5 @@ namespace kvd::sql {
 // The arguments outlive the results.
 std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Consumer* next);
 std::unique_ptr<Consumer> MakeStep(const ProjectStep& step, TaskContext& task, Consumer* next);
-std::unique_ptr<Consumer> MakeStep(const UnnestStep& step, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

@@ -6,28 +6,18 @@
 #include "mapreduce/sql/executor/aggregate/final_aggregation.h"
 #include "mapreduce/sql/executor/aggregate/partial_aggregation.h"
 #include "mapreduce/sql/executor/broadcast_join.h"
+#include "mapreduce/sql/executor/constant_rows.h"
+#include "mapreduce/sql/executor/expand.h"
 #include "mapreduce/sql/executor/merge_join.h"
 #include "mapreduce/sql/executor/result.h"
 #include "mapreduce/sql/executor/scan.h"
 #include "mapreduce/sql/executor/shuffle.h"
 #include "mapreduce/sql/executor/steps.h"
+#include "mapreduce/sql/executor/unions.h"
+#include "mapreduce/sql/executor/window/window_source.h"
 #include "mapreduce/sql/values/text_form.h"
 
 namespace kvd::sql {
-namespace {
-
-absl::Status RunSource(const Source& source, TaskContext& task, Consumer* next) {
-  if (const auto* scan = std::get_if<ScanSource>(&source)) return RunScan(*scan, task, next);
-  if (const auto* sorted = std::get_if<SortedSource>(&source))
-    return RunSorted(*sorted, task, next);
-  if (const auto* join = std::get_if<JoinSource>(&source)) return RunMergeJoin(*join, task, next);
-  if (const auto* groups = std::get_if<AggregateSource>(&source))
-    return RunAggregation(*groups, task, next);
-  uint32_t rows = std::get<ValuesSource>(source).rows;
-  return rows == 0 ? absl::OkStatus() : next->Push({rows});
-}
-
-}  // namespace
 
 absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& options) {
   // Another store may have a later version, or the time zone.
@@ -51,7 +41,8 @@ absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& 
     steps.push_back(std::visit([&](const auto& of) { return MakeStep(of, task, first); }, *step));
     first = steps.back().get();
   }
-  absl::Status status = RunSource(code->stage.source, task, first);
+  absl::Status status =
+      std::visit([&](const auto& of) { return RunSource(of, task, first); }, code->stage.source);
   if (!status.ok() && !IsSatisfied(status)) return status;
   steps.clear();
   auto info = (*sink)->Finish();

@@ -16,8 +16,7 @@ namespace kvd::sql {
 namespace {
 
 bool HasSame(const Expressions& list, const ExpressionPtr& wanted) {
-  return std::any_of(list.begin(), list.end(),
-                     [&](const ExpressionPtr& item) { return AreSame(*item, *wanted); });
+  return IndexOfSame(list, *wanted) < list.size();
 }
 
 // (a AND b) OR (a AND c) is a AND (b OR c).
@@ -83,6 +82,11 @@ bool AreSame(const Expression& a, const Expression& b) {
                     [](const auto& x, const auto& y) { return x == y || AreSame(*x, *y); });
 }
 
+size_t IndexOfSame(const Expressions& list, const Expression& wanted) {
+  return std::ranges::find_if(list, [&](const auto& item) { return AreSame(*item, wanted); }) -
+         list.begin();
+}
+
 void AddColumns(const Expression& expression, ColumnSet* columns) {
   if (expression.kind == Expression::Kind::kColumn) columns->insert(expression.number);
   AddColumns(expression.arguments, columns);
@@ -114,6 +118,14 @@ ExpressionPtr Replace(const ExpressionPtr& expression,
   return WithArguments(*expression, std::move(arguments));
 }
 
+ExpressionPtr Substitute(const ExpressionPtr& expression, const Expressions& from,
+                         const Expressions& to) {
+  return Replace(expression, [&](const ExpressionPtr& part) {
+    size_t index = IndexOfSame(from, *part);
+    return index < from.size() ? to[index] : nullptr;
+  });
+}
+
 Expressions Conjuncts(const ExpressionPtr& condition) {
   if (condition->kind == Expression::Kind::kOr) return FactorOr(condition);
   if (condition->kind == Expression::Kind::kConstant && condition->value.is_true()) return {};
@@ -137,6 +149,21 @@ ExpressionPtr MakeIsNull(ExpressionPtr operand) {
 
 ExpressionPtr MakeNot(ExpressionPtr condition) {
   return MakeOperation(Expression::Kind::kNot, {std::move(condition)});
+}
+
+ExpressionPtr MakeBigint(int64_t number) {
+  return MakeConstant(Type::kBigint, Value::Integer(number));
+}
+
+ExpressionPtr MakeBoolean(bool truth) {
+  return MakeConstant(Type::kBoolean, Value::Boolean(truth));
+}
+
+ExpressionPtr WithoutNull(ExpressionPtr operand) {
+  const Type type = operand->type;
+  bool has_bytes = type == Type::kText || type == Type::kJson;
+  ExpressionPtr zero = MakeConstant(type, has_bytes ? Value::Bytes("0") : Value::Integer(0));
+  return MakeOperation(Expression::Kind::kCoalesce, {std::move(operand), std::move(zero)});
 }
 
 std::string Describe(const Expression& expression, const std::vector<std::string>& names) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,6 +21,12 @@ using RelationPtr = std::shared_ptr<const Relation>;
 
 // One row without columns.
 struct SingleRow {};
+
+// VALUES.
+struct ConstantRows {
+  RowsSource source;
+  std::vector<uint32_t> columns;
+};
 
 struct TableScan {
   std::string prefix;
@@ -51,13 +58,32 @@ struct Joined {
 struct Grouping {
   RelationPtr input;
   Aggregation aggregation;
-  std::vector<uint32_t> columns;  // of the keys, the accumulators and the ordered aggregates
+  std::vector<uint32_t> columns;   // of the keys, the accumulators and the ordered aggregates
+  std::vector<std::string> seeds;  // see SeededAggregateSink
 };
 
 struct Unnesting {
   RelationPtr input;
-  UnnestStep step;
-  uint32_t column = 0;
+  ExpandStep step;
+  std::vector<uint32_t> columns;
+};
+
+// UNION ALL.
+struct Concatenation {
+  struct Branch {
+    RelationPtr input;
+    std::vector<uint32_t> columns;  // for each of the result's
+  };
+  std::vector<Branch> branches;
+  std::vector<uint32_t> columns;
+};
+
+// Adds the results of window functions to its input.
+struct Windowing {
+  RelationPtr input;
+  Expressions partition;
+  std::vector<SortKey> order;
+  std::vector<std::pair<uint32_t, WindowFunction>> columns;
 };
 
 // ORDER BY, OFFSET and LIMIT.
@@ -70,12 +96,28 @@ struct Ordering {
 
 struct Relation {
   using Operator = std::variant<SingleRow, TableScan, Selection, Computation, Joined, Grouping,
-                                Unnesting, Ordering>;
+                                Unnesting, Ordering, ConstantRows, Concatenation, Windowing>;
   Operator op;
   ColumnSet columns;  // that it yields
+  ColumnSet free;     // of enclosing queries, which it or one of its inputs reads
 };
 
 RelationPtr MakeRelation(Relation::Operator op);
+
+// Visit the expressions of an operator, without those of its inputs. None is null.
+using ExpressionVisitor = std::function<void(ExpressionPtr&)>;
+void VisitExpressions(Relation::Operator& op, const ExpressionVisitor& visit);
+void VisitExpressions(WindowFunction& function, const ExpressionVisitor& visit);
+// The columns that an operator's own expressions read.
+ColumnSet ColumnsReadBy(Relation::Operator op);
+
+// The columns that are in both sets.
+ColumnSet Intersection(const ColumnSet& a, const ColumnSet& b);
+// Removes the conditions that read only `columns`, and returns them.
+Expressions TakeWithin(Expressions* conditions, const ColumnSet& columns);
+// Replaces each column of `from` by the expression at its index in `to`.
+ExpressionPtr ReplaceColumns(const ExpressionPtr& expression, const std::vector<uint32_t>& from,
+                             const Expressions& to);
 
 // The names and types of a query's columns, by number.
 struct ColumnCatalog {
@@ -85,6 +127,7 @@ struct ColumnCatalog {
     return static_cast<uint32_t>(types.size() - 1);
   }
   ExpressionPtr Reference(uint32_t column) const { return MakeColumn(types[column], column); }
+  Expressions References(const std::vector<uint32_t>& columns) const;
 
   std::vector<std::string> names;  // for EXPLAIN
   std::vector<Type> types;

@@ -1,33 +1,17 @@
 #include "mapreduce/sql/planner/planner.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
+#include "mapreduce/sql/planner/join_graph.h"
 #include "mapreduce/sql/planner/key_range.h"
 
 namespace kvd::sql {
 namespace {
 
-// Removes the conditions that read only `columns`, and returns them.
-Expressions TakeWithin(Expressions* conditions, const ColumnSet& columns) {
-  auto rest = std::stable_partition(conditions->begin(), conditions->end(),
-                                    [&](const auto& item) { return ReadsOnly(*item, columns); });
-  Expressions taken(conditions->begin(), rest);
-  conditions->erase(conditions->begin(), rest);
-  return taken;
-}
-
 ColumnSet AlsoReadBy(ColumnSet columns, const Expressions& expressions) {
   AddColumns(expressions, &columns);
   return columns;
-}
-
-// Whether the condition equates a value of one side with a value of the other.
-bool Connects(const Expression& condition, const ColumnSet& a, const ColumnSet& b) {
-  if (condition.kind != Expression::Kind::kCompare || condition.number != kEqual) return false;
-  const Expression &left = *condition.arguments[0], &right = *condition.arguments[1];
-  return (ReadsOnly(left, a) && ReadsOnly(right, b)) || (ReadsOnly(left, b) && ReadsOnly(right, a));
 }
 
 // The inputs and the conditions of adjacent inner joins, the innermost conditions first.
@@ -51,8 +35,14 @@ void FlattenJoins(const RelationPtr& relation, std::vector<RelationPtr>* inputs,
 // that the relation has, and possibly with others.
 class Planner {
  public:
-  Planner(const LogicalQuery& query, const SizeScan& size_scan, uint64_t memory_bytes)
-      : query_(query), size_scan_(size_scan), builder_(&query.catalog, memory_bytes) {}
+  Planner(const LogicalQuery& query, const SizeScan& size_scan, uint64_t memory_bytes,
+          bool may_rescan)
+      : query_(query),
+        size_scan_(size_scan),
+        may_rescan_(may_rescan),
+        catalog_(query.catalog),
+        mark_(catalog_.Add("match", Type::kBoolean)),
+        builder_(&catalog_, memory_bytes) {}
 
   absl::StatusOr<std::vector<Stream>> Run() {
     builder_.Output(Plan(query_.root, {}, {query_.columns.begin(), query_.columns.end()}),
@@ -75,6 +65,10 @@ class Planner {
 
   Stream Plan(const SingleRow& /*row*/, const Expressions& filters, const ColumnSet& /*needed*/) {
     return Filtered({.lines = {"One row"}}, filters);
+  }
+
+  Stream Plan(const ConstantRows& rows, const Expressions& filters, const ColumnSet& /*needed*/) {
+    return Filtered(builder_.Constants(rows), filters);
   }
 
   Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed,
@@ -109,7 +103,7 @@ class Planner {
     Expressions below = TakeWithin(&filters, unnesting.input->columns);
     ColumnSet above = AlsoReadBy(needed, filters);
     Stream stream =
-        Plan(unnesting.input, std::move(below), AlsoReadBy(above, {unnesting.step.array}));
+        Plan(unnesting.input, std::move(below), AlsoReadBy(above, unnesting.step.arguments));
     builder_.Unnest(&stream, unnesting, above);
     return Filtered(std::move(stream), filters);
   }
@@ -132,36 +126,61 @@ class Planner {
         plain_keys.insert(grouping.columns[i]);
     }
     Expressions below = plain_keys.empty() ? Expressions() : TakeWithin(&filters, plain_keys);
-    for (ExpressionPtr& filter : below) {
-      filter = Replace(filter, [&](const ExpressionPtr& part) {
-        if (part->kind != Expression::Kind::kColumn) return ExpressionPtr();
-        auto key = std::find(grouping.columns.begin(), grouping.columns.end(), part->number);
-        return aggregation.keys[key - grouping.columns.begin()];
-      });
+    for (ExpressionPtr& filter : below)
+      filter = ReplaceColumns(filter, grouping.columns, aggregation.keys);
+    Stream input = Plan(grouping.input, std::move(below), ColumnsReadBy(grouping));
+    return Filtered(builder_.Group(std::move(input), grouping), filters);
+  }
+
+  Stream Plan(Windowing windowing, Expressions filters, const ColumnSet& needed) {
+    ColumnSet above = AlsoReadBy(needed, filters);
+    std::erase_if(windowing.columns,
+                  [&](const auto& column) { return !above.contains(column.first); });
+    if (windowing.columns.empty()) return Plan(windowing.input, std::move(filters), needed);
+    // A condition on these columns holds for a whole partition or for none of its rows.
+    ColumnSet plain_keys;
+    for (const ExpressionPtr& key : windowing.partition) {
+      if (key->kind == Expression::Kind::kColumn && IsKeyExact(key->type))
+        plain_keys.insert(key->number);
     }
-    ColumnSet read = AlsoReadBy({}, aggregation.keys);
-    for (const Accumulator& accumulator : aggregation.accumulators)
-      AddColumns(*accumulator.argument, &read);
-    for (const OrderedAggregate& ordered : aggregation.ordered) {
-      for (const SortKey& key : ordered.order) AddColumns(*key.expression, &read);
+    Expressions below = TakeWithin(&filters, plain_keys);
+    ColumnSet read = ColumnsReadBy(windowing);
+    read.insert(above.begin(), above.end());
+    Stream input = Plan(windowing.input, std::move(below), read);
+    return Filtered(builder_.Window(std::move(input), windowing, above), filters);
+  }
+
+  Stream Plan(const Concatenation& concatenation, const Expressions& filters,
+              const ColumnSet& needed) {
+    std::vector<Stream> streams;
+    for (const auto& [input, columns] : concatenation.branches) {
+      ColumnSet read;
+      for (size_t i = 0; i < columns.size(); ++i) {
+        if (needed.contains(concatenation.columns[i])) read.insert(columns[i]);
+      }
+      Expressions own = filters;
+      const Expressions references = catalog_.References(columns);
+      for (ExpressionPtr& filter : own)
+        filter = ReplaceColumns(filter, concatenation.columns, references);
+      streams.push_back(Plan(input, std::move(own), read));
     }
-    return Filtered(builder_.Group(Plan(grouping.input, std::move(below), read), grouping),
-                    filters);
+    return builder_.Concatenate(std::move(streams), concatenation, needed);
   }
 
   Stream Plan(const Joined& join, Expressions filters, const ColumnSet& needed) {
     if (join.kind == JoinKind::kInner) return PlanInnerJoins(join, filters, needed);
-    Expressions left_filters = TakeWithin(&filters, join.left->columns);
+    const bool full = join.kind == JoinKind::kFull;
+    Expressions left_filters = full ? Expressions() : TakeWithin(&filters, join.left->columns);
     ColumnSet above = AlsoReadBy(needed, filters);
     bool marks = join.kind == JoinKind::kMark;
     bool used = marks ? above.contains(join.mark)
                       : std::any_of(above.begin(), above.end(), [&](uint32_t column) {
                           return join.right->columns.contains(column);
                         });
-    if (!used && join.kind != JoinKind::kLeft)
+    if (!used && (marks || join.kind == JoinKind::kSingle))
       return Plan(join.left, std::move(left_filters), needed);
     Expressions conditions = join.conditions;
-    Expressions right_filters = TakeWithin(&conditions, join.right->columns);
+    Expressions right_filters = full ? Expressions() : TakeWithin(&conditions, join.right->columns);
     ColumnSet read = AlsoReadBy(above, conditions);
     Stream left = Plan(join.left, std::move(left_filters), read);
     Stream right = Plan(join.right, std::move(right_filters), read);
@@ -169,8 +188,6 @@ class Planner {
         builder_.JoinStreams(std::move(left), std::move(right), join, conditions, above), filters);
   }
 
-  // Streams the largest input past the others. Without statistics on values, the largest input that
-  // has a key in common comes next: in a star or snowflake schema, that follows the foreign keys.
   Stream PlanInnerJoins(const Joined& join, const Expressions& filters, const ColumnSet& needed) {
     std::vector<RelationPtr> inputs;
     Expressions conditions;
@@ -179,48 +196,56 @@ class Planner {
     std::vector<Expressions> own;
     own.reserve(inputs.size());
     for (const RelationPtr& input : inputs) own.push_back(TakeWithin(&conditions, input->columns));
+    const ColumnSet read = AlsoReadBy(needed, conditions);
     std::vector<Stream> streams;
-    for (size_t i = 0; i < inputs.size(); ++i)
-      streams.push_back(Plan(inputs[i], std::move(own[i]), AlsoReadBy(needed, conditions)));
-    Stream joined = TakeNext(&streams, {}, {});
-    while (!streams.empty() && builder_.status().ok()) {
-      ColumnSet available = joined.columns();
-      Stream next = TakeNext(&streams, available, conditions);
-      available.insert(next.layout.begin(), next.layout.end());
-      Expressions applicable = TakeWithin(&conditions, available);
-      joined = builder_.JoinStreams(std::move(joined), std::move(next), join, applicable,
-                                    AlsoReadBy(needed, conditions));
+    std::vector<JoinGraph::Input> sizes;
+    for (size_t i = 0; i < inputs.size(); ++i) {
+      const Stream& stream = streams.emplace_back(Plan(inputs[i], own[i], read));
+      sizes.push_back({inputs[i]->columns, stream.bytes, builder_.CanBroadcast(stream),
+                       !own[i].empty(), stream.shape.scan && stream.shape.broadcasts.empty()});
     }
-    return joined;
+    const JoinGraph graph(std::move(sizes), conditions);
+    std::optional<Stream> joined;
+    ColumnSet available;
+    for (size_t input : graph.Order()) {
+      Stream next = Reduced(input, streams, graph);
+      if (!builder_.status().ok()) return {};
+      available.insert(inputs[input]->columns.begin(), inputs[input]->columns.end());
+      Expressions applicable = TakeWithin(&conditions, available);
+      joined = !joined ? std::move(next)
+                       : builder_.JoinStreams(*std::move(joined), std::move(next), join, applicable,
+                                              AlsoReadBy(needed, conditions));
+    }
+    return *std::move(joined);
   }
 
-  Stream TakeNext(std::vector<Stream>* streams, const ColumnSet& joined,
-                  const Expressions& conditions) const {
-    std::vector<std::tuple<bool, bool, uint64_t>> ranks;
-    ranks.reserve(streams->size());
-    for (const Stream& stream : *streams) {
-      ColumnSet own = stream.columns();
-      bool connected =
-          std::any_of(conditions.begin(), conditions.end(),
-                      [&](const auto& condition) { return Connects(*condition, joined, own); });
-      ranks.emplace_back(connected, !builder_.CanBroadcast(stream), stream.bytes);
+  Stream Reduced(size_t input, const std::vector<Stream>& streams, const JoinGraph& graph) {
+    Stream stream = streams[input];
+    for (size_t reducer : graph.ReducersOf(input)) {
+      if (!may_rescan_ || !builder_.status().ok()) break;
+      Stream small = Reduced(reducer, streams, graph);
+      stream = builder_.SemiJoin(std::move(stream), std::move(small),
+                                 graph.Equalities(input, reducer), mark_);
     }
-    auto best = streams->begin() + (std::max_element(ranks.begin(), ranks.end()) - ranks.begin());
-    Stream taken = std::move(*best);
-    streams->erase(best);
-    return taken;
+    return stream;
   }
 
   const LogicalQuery& query_;
   const SizeScan& size_scan_;
+  const bool may_rescan_;
+  ColumnCatalog catalog_;
+  const uint32_t mark_;  // of semi-joins
   StageBuilder builder_;
 };
 
 }  // namespace
 
 absl::StatusOr<std::vector<Stream>> PlanStages(const LogicalQuery& query, const SizeScan& size_scan,
-                                               uint64_t memory_bytes) {
-  return Planner(query, size_scan, memory_bytes).Run();
+                                               uint64_t memory_bytes, bool may_rescan) {
+  auto stages = Planner(query, size_scan, memory_bytes, may_rescan).Run();
+  if (stages.ok() || !may_rescan) return stages;
+  // The semi-joins may have exceeded a limit.
+  return Planner(query, size_scan, memory_bytes, /*may_rescan=*/false).Run();
 }
 
 }  // namespace kvd::sql

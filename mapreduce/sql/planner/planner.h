@@ -13,7 +13,8 @@ namespace kvd::sql {
 using SizeScan = std::function<void(Stream*)>;
 
 // The stages, each after those that it reads. The ranges that they scan do not depend on the sizes.
+// `may_rescan` permits the semi-joins of JoinGraph::ReducersOf, which scan small tables again.
 absl::StatusOr<std::vector<Stream>> PlanStages(const LogicalQuery& query, const SizeScan& size_scan,
-                                               uint64_t memory_bytes);
+                                               uint64_t memory_bytes, bool may_rescan);
 
 }  // namespace kvd::sql

@@ -1,7 +1,6 @@
 #include "mapreduce/sql/planner/stage_builder.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -19,41 +18,44 @@ constexpr uint64_t kBytesPerReducer = 64 << 20;
 constexpr uint64_t kStageReducersMax = 200;
 constexpr uint64_t kAssumedRowBytes = 1 << 10;
 
-uint32_t ReducersFor(uint64_t bytes) {
+// The number of results for each row, if it is known.
+std::optional<double> ResultsOf(const ExpandStep& step) {
+  auto is_integer = [](const ExpressionPtr& argument) {
+    return argument->kind == Expression::Kind::kConstant && argument->type == Type::kBigint;
+  };
+  if (step.kind != ExpandStep::Kind::kSeries || !std::ranges::all_of(step.arguments, is_integer))
+    return std::nullopt;
+  auto argument = [&](size_t i) { return static_cast<double>(step.arguments[i]->value.integer); };
+  return argument(2) == 0 ? 0 : std::max(0.0, (argument(1) - argument(0)) / argument(2) + 1);
+}
+
+}  // namespace
+
+uint32_t StageBuilder::ReducersFor(uint64_t bytes) {
   return static_cast<uint32_t>(std::min(bytes / kBytesPerReducer + 1, kStageReducersMax));
 }
 
-struct JoinConditions {
-  Expressions left_keys;
-  Expressions right_keys;
-  Expressions others;
-};
-
-JoinConditions SplitConditions(const Expressions& conditions, const ColumnSet& left,
-                               const ColumnSet& right) {
-  JoinConditions split;
-  for (const ExpressionPtr& condition : conditions) {
-    const Expressions& sides = condition->arguments;
-    bool equality = condition->kind == Expression::Kind::kCompare && condition->number == kEqual;
-    size_t first = equality && ReadsOnly(*sides[0], left) ? 0 : 1;
-    if (equality && ReadsOnly(*sides[first], left) && ReadsOnly(*sides[1 - first], right)) {
-      split.left_keys.push_back(sides[first]);
-      split.right_keys.push_back(sides[1 - first]);
-    } else {
-      split.others.push_back(condition);
-    }
-  }
-  return split;
-}
-
-std::vector<SortKey> Ascending(const Expressions& expressions) {
+std::vector<SortKey> StageBuilder::Ascending(const Expressions& expressions) {
   std::vector<SortKey> keys;
   keys.reserve(expressions.size());
   for (const ExpressionPtr& expression : expressions) keys.push_back({expression});
   return keys;
 }
 
-}  // namespace
+Expressions StageBuilder::Carried(const Stream& stream, const ColumnSet& needed) const {
+  Expressions columns;
+  for (uint32_t column : stream.layout) {
+    if (needed.contains(column)) columns.push_back(catalog_.Reference(column));
+  }
+  return columns;
+}
+
+std::string StageBuilder::List(const std::vector<SortKey>& keys) const {
+  return absl::StrJoin(keys, ", ", [this](std::string* out, const SortKey& key) {
+    absl::StrAppend(out, Describe(*key.expression, catalog_.names),
+                    key.order.descending ? " DESC" : "");
+  });
+}
 
 std::string StageBuilder::List(const Expressions& expressions) const {
   return absl::StrJoin(expressions, ", ", [this](std::string* out, const ExpressionPtr& item) {
@@ -127,7 +129,7 @@ void StageBuilder::Filter(Stream* stream, const Expressions& conditions) const {
   if (conditions.empty()) return;
   ExpressionPtr all = AllOf(conditions);
   stream->code.steps.emplace_back(FilterStep{Localize(stream, all)});
-  stream->lines.push_back("Filter " + List({all}));
+  stream->lines.push_back("Filter " + Describe(*all, catalog_.names));
 }
 
 void StageBuilder::Compute(Stream* stream, const Computation& computation,
@@ -155,75 +157,96 @@ void StageBuilder::Compute(Stream* stream, const Computation& computation,
 void StageBuilder::Unnest(Stream* stream, const Unnesting& unnesting,
                           const ColumnSet& needed) const {
   ColumnSet read = needed;
-  AddColumns(*unnesting.step.array, &read);
+  ExpandStep step = unnesting.step;
+  AddColumns(step.arguments, &read);
   Keep(stream, read);
-  stream->code.steps.emplace_back(
-      UnnestStep{Localize(stream, unnesting.step.array), unnesting.step.as_text});
-  stream->layout.push_back(unnesting.column);
-  stream->bounded = false;
-  stream->lines.push_back("Expand the elements of " + List({unnesting.step.array}));
-}
-
-// Decoded rows and their index take several times the size of the stored rows.
-bool StageBuilder::CanBroadcast(const Stream& stream) const {
-  return stream.bounded && stream.bytes <= memory_bytes_ / 8;
-}
-
-Stream StageBuilder::JoinStreams(Stream left, Stream right, const Joined& join,
-                                 const Expressions& conditions, const ColumnSet& needed) {
-  static constexpr std::array kKinds = {"Inner", "Left", "Scalar", "Existence"};
-  JoinConditions split = SplitConditions(conditions, left.columns(), right.columns());
-  bool multiplies = join.kind == JoinKind::kInner || join.kind == JoinKind::kLeft;
-  // Two rows show that a subquery has a row, and that it has more than one.
-  bool samples = !multiplies && conditions.empty();
-  bool broadcasts = samples || CanBroadcast(right);
-  ColumnSet carried = needed;
-  AddColumns(split.others, &carried);
-  auto carried_by = [&](const Stream& stream) {
-    Expressions columns;
-    for (uint32_t column : stream.layout) {
-      if (carried.contains(column)) columns.push_back(catalog_.Reference(column));
-    }
-    return columns;
-  };
-  Expressions right_columns = carried_by(right), left_columns = carried_by(left);
-  uint64_t bytes = left.bytes + (samples ? 0 : right.bytes);
-  bool bounded = left.bounded && !multiplies;
-  std::string by = split.left_keys.empty() ? "" : " by " + List(split.right_keys);
-  Join code{join.kind, 0, static_cast<uint32_t>(right_columns.size())};
-  code.right_stage = Shuffle(
-      std::move(right), {Ascending(split.right_keys), right_columns, true, samples ? 2 : kNoLimit},
-      (broadcasts ? "Broadcast" : "Shuffle") + by);
-  Stream out;
-  Expressions keys;
-  std::string line = absl::StrCat(kKinds[static_cast<size_t>(join.kind)], " join with ");
-  if (broadcasts) {
-    out = std::move(left);
-    AddColumns(split.left_keys, &carried);
-    Keep(&out, carried);
-    for (const ExpressionPtr& key : split.left_keys) keys.push_back(Localize(&out, key));
-    out.shape.broadcasts.push_back(code.right_stage);
-    absl::StrAppend(&line, "broadcast stage ", code.right_stage + 1);
+  static constexpr const char* kResults[] = {"elements", "members", "keys", "series"};
+  stream->lines.push_back(absl::StrCat("Expand the ", kResults[static_cast<size_t>(step.kind)],
+                                       " of ", List(step.arguments)));
+  if (std::optional<double> results = ResultsOf(step)) {
+    constexpr double kBytesMax = 1e15;
+    double bytes = static_cast<double>(stream->bytes + sizeof(Value)) * *results;
+    stream->bytes = static_cast<uint64_t>(std::min(bytes, kBytesMax));
   } else {
-    uint32_t stage = Shuffle(std::move(left), {Ascending(split.left_keys), left_columns},
-                             by.empty() ? "Shuffle" : "Shuffle by " + List(split.left_keys));
-    out.shape = {.tasks = by.empty() ? 1 : ReducersFor(bytes), .inputs = {code.right_stage, stage}};
-    for (const ExpressionPtr& column : left_columns) out.layout.push_back(column->number);
-    line = absl::StrCat("Merge stage ", stage + 1, "; ", line, "stage ", code.right_stage + 1);
+    stream->bounded = false;
   }
-  code.left_width = static_cast<uint32_t>(out.layout.size());
-  for (const ExpressionPtr& column : right_columns) out.layout.push_back(column->number);
-  if (!split.others.empty()) code.condition = Localize(&out, AllOf(split.others));
-  if (join.kind == JoinKind::kMark) {
-    out.layout.resize(code.left_width);
-    out.layout.push_back(join.mark);
-    absl::StrAppend(&line, " as ", catalog_.names[join.mark]);
+  for (ExpressionPtr& argument : step.arguments) argument = Localize(stream, argument);
+  if (step.kind == ExpandStep::Kind::kElements && !step.ordinality) {
+    stream->code.steps.emplace_back(UnnestStep{step.arguments[0], step.as_text});
+  } else {
+    stream->code.steps.emplace_back(std::move(step));
   }
-  if (broadcasts) out.code.steps.emplace_back(BroadcastJoinStep{std::move(keys), code});
-  if (!broadcasts) out.code.source = JoinSource{out.shape.inputs[1], code};
-  out.lines.push_back(conditions.empty() ? line : line + " on " + List({AllOf(conditions)}));
-  out.bytes = bytes;
-  out.bounded = bounded;
+  std::ranges::copy(unnesting.columns, std::back_inserter(stream->layout));
+}
+
+Stream StageBuilder::Constants(const ConstantRows& rows) const {
+  Stream stream{.code = {rows.source}, .layout = rows.columns};
+  const size_t count = rows.source.rows.size();
+  stream.bytes = count * rows.columns.size() * sizeof(Value);
+  stream.lines = {absl::StrCat("Values: ", count, count == 1 ? " row" : " rows")};
+  return stream;
+}
+
+Stream StageBuilder::Concatenate(std::vector<Stream> branches, const Concatenation& concatenation,
+                                 const ColumnSet& needed) {
+  Stream out;
+  std::vector<size_t> kept;
+  for (size_t i = 0; i < concatenation.columns.size(); ++i) {
+    if (!needed.contains(concatenation.columns[i])) continue;
+    kept.push_back(i);
+    out.layout.push_back(concatenation.columns[i]);
+  }
+  std::vector<uint32_t> numbers;
+  for (size_t i = 0; i < branches.size() && status_.ok(); ++i) {
+    std::vector<uint32_t> columns;
+    columns.reserve(kept.size());
+    for (size_t position : kept) columns.push_back(concatenation.branches[i].columns[position]);
+    Project(&branches[i], columns);
+    out.bytes += branches[i].bytes;
+    out.bounded = out.bounded && branches[i].bounded;
+    out.shape.inputs.push_back(Close(std::move(branches[i]), SpreadSink(), "Pass on"));
+    numbers.push_back(out.shape.inputs.back() + 1);
+  }
+  out.shape.tasks = ReducersFor(out.bytes);
+  out.code.source = UnionSource{out.shape.inputs, static_cast<uint32_t>(kept.size())};
+  out.lines = {"Append stages " + absl::StrJoin(numbers, ", ")};
+  return out;
+}
+
+Stream StageBuilder::Window(Stream input, const Windowing& windowing, const ColumnSet& needed) {
+  WindowSink sink{{Ascending(windowing.partition), Carried(input, needed)},
+                  static_cast<uint32_t>(windowing.partition.size())};
+  std::ranges::copy(windowing.order, std::back_inserter(sink.shuffle.keys));
+  Expressions& columns = sink.shuffle.columns;
+  Stream out{.bytes = input.bytes, .bounded = input.bounded};
+  for (const ExpressionPtr& column : columns) out.layout.push_back(column->number);
+  WindowSource source{.kept = static_cast<uint32_t>(columns.size())};
+  if (!windowing.order.empty()) source.order = windowing.order[0].order;
+  std::vector<uint32_t> results;
+  for (auto [column, function] : windowing.columns) {
+    VisitExpressions(function, [&](ExpressionPtr& expression) {
+      const size_t position = IndexOfSame(columns, *expression);
+      if (position == columns.size()) columns.push_back(expression);
+      expression = MakeColumn(expression->type, static_cast<uint32_t>(position));
+    });
+    source.functions.push_back(std::move(function));
+    results.push_back(column);
+    out.layout.push_back(column);
+  }
+  source.width = static_cast<uint32_t>(columns.size());
+  std::string line =
+      windowing.partition.empty() ? "Gather" : "Shuffle by " + List(windowing.partition);
+  if (!windowing.order.empty()) line += ", sorted by " + List(windowing.order);
+  // A function's cursors and partial results take as much memory as so many operations.
+  constexpr uint64_t kNodesPerFunction = 32;
+  out.nodes = kNodesPerFunction * source.functions.size();
+  Localize(&input, &sink.shuffle.keys);
+  for (ExpressionPtr& column : columns) column = Localize(&input, column);
+  source.stage = Close(std::move(input), std::move(sink), line);
+  out.shape = {.tasks = windowing.partition.empty() ? 1 : ReducersFor(out.bytes),
+               .inputs = {source.stage}};
+  out.lines = {absl::StrCat("Window over stage ", source.stage + 1, ": ", Names(results))};
+  out.code.source = std::move(source);
   return out;
 }
 
@@ -243,7 +266,9 @@ Stream StageBuilder::Group(Stream input, const Grouping& grouping) {
   Stream out{.layout = grouping.columns,
              .bytes = one_row ? 0 : input.bytes,
              .bounded = one_row || input.bounded};
-  uint32_t stage = Close(std::move(input), AggregateSink{code}, "Aggregate partially" + by);
+  Sink sink = AggregateSink{code};
+  if (!grouping.seeds.empty()) sink = SeededAggregateSink{code, grouping.seeds};
+  uint32_t stage = Close(std::move(input), std::move(sink), "Aggregate partially" + by);
   out.shape = {.tasks = ReducersFor(out.bytes), .inputs = {stage}};
   out.lines = {absl::StrCat("Aggregate stage ", stage + 1, ": ", Names(out.layout))};
   out.code.source = AggregateSource{stage, std::move(code)};
@@ -257,17 +282,10 @@ Stream StageBuilder::Sort(Stream input, const Ordering& ordering, const ColumnSe
     out.bytes = out.bounded ? std::min(out.bytes, most) : most;
     out.bounded = true;
   }
-  ShuffleSink sink{ordering.keys, {}, false, std::min(ordering.offset + ordering.limit, kNoLimit)};
-  for (uint32_t column : input.layout) {
-    if (!needed.contains(column)) continue;
-    sink.columns.push_back(catalog_.Reference(column));
-    out.layout.push_back(column);
-  }
-  std::string line = ordering.keys.empty() ? "Gather" : "Sort by ";
-  for (const SortKey& key : ordering.keys) {
-    absl::StrAppend(&line, &key == ordering.keys.data() ? "" : ", ", List({key.expression}),
-                    key.order.descending ? " DESC" : "");
-  }
+  ShuffleSink sink{ordering.keys, Carried(input, needed), false,
+                   std::min(ordering.offset + ordering.limit, kNoLimit)};
+  for (const ExpressionPtr& column : sink.columns) out.layout.push_back(column->number);
+  std::string line = ordering.keys.empty() ? "Gather" : "Sort by " + List(ordering.keys);
   bool limited = ordering.limit != kNoLimit;
   if (limited) absl::StrAppend(&line, ", keeping ", sink.limit, " rows");
   uint32_t stage = Shuffle(std::move(input), std::move(sink), line);
@@ -298,7 +316,7 @@ uint32_t StageBuilder::Close(Stream stream, Sink sink, std::string line) {
     status_.Update(absl::InvalidArgumentError(absl::StrCat(
         "a stage of the query has ", stream.nodes, " operations, the limit is ", kStageNodesMax)));
   }
-  if (stages_.size() == jobs::kStagesMax) {
+  if (stages_.size() >= jobs::kStagesMax) {
     status_.Update(absl::InvalidArgumentError(
         absl::StrCat("the query needs more than ", jobs::kStagesMax,
                      " stages: store a part of it with CREATE TABLE AS")));

@@ -32,12 +32,19 @@ class StageBuilder {
 
   // `needed` are the columns that later operators read.
   Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed) const;
+  Stream Constants(const ConstantRows& rows) const;
   void Filter(Stream* stream, const Expressions& conditions) const;
   void Compute(Stream* stream, const Computation& computation, const ColumnSet& needed) const;
   void Unnest(Stream* stream, const Unnesting& unnesting, const ColumnSet& needed) const;
   // Only the kind and the mark of `join` are used.
   Stream JoinStreams(Stream left, Stream right, const Joined& join, const Expressions& conditions,
                      const ColumnSet& needed);
+  // Keeps the rows that have a match. `mark` is a boolean column that no stream has.
+  Stream SemiJoin(Stream left, Stream right, const Expressions& conditions, uint32_t mark);
+  // Each stream must have the columns of its branch that yield `needed` ones.
+  Stream Concatenate(std::vector<Stream> branches, const Concatenation& concatenation,
+                     const ColumnSet& needed);
+  Stream Window(Stream input, const Windowing& windowing, const ColumnSet& needed);
   Stream Group(Stream input, const Grouping& grouping);
   Stream Sort(Stream input, const Ordering& ordering, const ColumnSet& needed);
   void Output(Stream stream, const std::vector<uint32_t>& columns);
@@ -50,6 +57,12 @@ class StageBuilder {
   const std::vector<Stream>& stages() const { return stages_; }
 
  private:
+  static uint32_t ReducersFor(uint64_t bytes);
+  static std::vector<SortKey> Ascending(const Expressions& expressions);
+  Stream FullJoin(Stream left, Stream right, const Expressions& conditions,
+                  const ColumnSet& needed);
+  // References to the `needed` columns of the stream.
+  Expressions Carried(const Stream& stream, const ColumnSet& needed) const;
   // Replaces column numbers by positions in the stream's rows.
   static ExpressionPtr Localize(Stream* stream, const ExpressionPtr& expression);
   static void Localize(Stream* stream, std::vector<SortKey>* keys);
@@ -58,6 +71,7 @@ class StageBuilder {
   uint32_t Shuffle(Stream stream, ShuffleSink sink, std::string line);
   uint32_t Close(Stream stream, Sink sink, std::string line);
   std::string List(const Expressions& expressions) const;
+  std::string List(const std::vector<SortKey>& keys) const;
   std::string Names(const std::vector<uint32_t>& columns) const;
 
   const ColumnCatalog& catalog_;

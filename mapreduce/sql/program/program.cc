@@ -17,7 +17,8 @@ namespace {
 
 constexpr uint8_t kProgramFormat = 1;
 
-auto Fields(SortKey& x) { return std::tie(x.expression, x.order.descending, x.order.nulls_first); }
+auto Fields(SortOrder& x) { return std::tie(x.descending, x.nulls_first); }
+auto Fields(SortKey& x) { return std::tie(x.expression, x.order); }
 auto Fields(ScanColumn& x) { return std::tie(x.name, x.type, x.origin); }
 auto Fields(ScanPart& x) { return std::tie(x.start, x.format, x.delimiter, x.fields); }
 auto Fields(Join& x) {
@@ -28,18 +29,31 @@ auto Fields(OrderedAggregate& x) {
   return std::tie(x.kind, x.argument, x.order, x.parameter, x.count);
 }
 auto Fields(Aggregation& x) { return std::tie(x.keys, x.accumulators, x.ordered); }
+auto Fields(FrameBound& x) { return std::tie(x.kind, x.offset, x.key, x.limit); }
+auto Fields(Frame& x) { return std::tie(x.start, x.end); }
+auto Fields(WindowFunction& x) {
+  return std::tie(x.kind, x.frame, x.argument, x.nth, x.accumulator);
+}
 auto Fields(ValuesSource& x) { return std::tie(x.rows); }
 auto Fields(ScanSource& x) { return std::tie(x.columns, x.parts); }
 auto Fields(SortedSource& x) { return std::tie(x.stage, x.width, x.offset, x.limit); }
 auto Fields(JoinSource& x) { return std::tie(x.left_stage, x.join); }
 auto Fields(AggregateSource& x) { return std::tie(x.stage, x.aggregation); }
+auto Fields(RowsSource& x) { return std::tie(x.rows); }
+auto Fields(UnionSource& x) { return std::tie(x.stages, x.width); }
+auto Fields(FullJoinSource& x) { return std::tie(x.left_join, x.mirrored); }
+auto Fields(WindowSource& x) { return std::tie(x.stage, x.width, x.kept, x.order, x.functions); }
 auto Fields(FilterStep& x) { return std::tie(x.condition); }
 auto Fields(ProjectStep& x) { return std::tie(x.columns); }
 auto Fields(BroadcastJoinStep& x) { return std::tie(x.keys, x.join); }
 auto Fields(UnnestStep& x) { return std::tie(x.array, x.as_text); }
+auto Fields(ExpandStep& x) { return std::tie(x.kind, x.arguments, x.as_text, x.ordinality); }
 auto Fields(ResultSink& x) { return std::tie(x.types); }
 auto Fields(ShuffleSink& x) { return std::tie(x.keys, x.columns, x.right, x.limit); }
 auto Fields(AggregateSink& x) { return std::tie(x.aggregation); }
+auto Fields(SeededAggregateSink& x) { return std::tie(x.aggregation, x.groups); }
+auto Fields(SpreadSink& /*x*/) { return std::tie(); }
+auto Fields(WindowSink& x) { return std::tie(x.shuffle, x.partition_keys); }
 auto Fields(StageProgram& x) { return std::tie(x.source, x.steps, x.sink); }
 auto Fields(ProgramSettings& x) { return std::tie(x.time_zone, x.now, x.memory_bytes); }
 
@@ -95,6 +109,7 @@ class ProgramDecoder {
   void Take(T& x) {
     if constexpr (std::is_scalar_v<T>) {
       x = static_cast<T>(reader_.Varint());
+      if constexpr (requires { T::kLast; }) ok_ = ok_ && x <= T::kLast;
     } else {
       std::apply([this](auto&... fields) { (this->Take(fields), ...); }, Fields(x));
     }

@@ -1,5 +1,8 @@
 // The code of a compiled query: for each stage a source of rows, a chain of steps, and a sink.
 // Expressions refer to the columns of their input by position. Values; pure codec.
+//
+// A store refuses a source, step or sink that it does not know, and an enumerator above kLast.
+// Released stores check no enumerator, so an enumeration without kLast cannot be extended.
 #pragma once
 
 #include <cstdint>
@@ -49,6 +52,7 @@ enum class JoinKind : uint8_t {
   kLeft,
   kSingle,  // as kLeft, but a second match is an error
   kMark,    // yields each left row once, with a boolean: whether it has a match
+  kFull,    // only in a logical plan: see FullJoinSource
 };
 
 // Yields the left columns, followed by the right ones or the mark.
@@ -91,6 +95,45 @@ struct Aggregation {
   std::vector<OrderedAggregate> ordered;
 };
 
+// The first or the last row of a window frame.
+struct FrameBound {
+  enum class Kind : uint8_t {
+    kUnbounded,
+    kRows,    // `offset` rows after the current one
+    kGroups,  // `offset` groups of peers after the current one
+    kValue,   // the rows whose `key` equals the current row's `limit`, or the nearest within
+    kLast = kValue,
+  };
+  Kind kind = Kind::kUnbounded;
+  int64_t offset = 0;
+  ExpressionPtr key;
+  ExpressionPtr limit;
+};
+inline constexpr int64_t kFrameOffsetMax = int64_t{1} << 62;
+
+struct Frame {
+  FrameBound start;
+  FrameBound end;
+};
+
+// The binder reduces SQL's window functions to these.
+struct WindowFunction {
+  enum class Kind : uint8_t {
+    kRowsBefore,   // the number of the partition's rows before the frame
+    kRowsThrough,  // those and the rows of the frame
+    kPeerGroup,    // from 1
+    kNthValue,
+    kLastValue,
+    kAggregate,
+    kLast = kAggregate,
+  };
+  Kind kind = Kind::kRowsBefore;
+  Frame frame;
+  ExpressionPtr argument;  // of the last three kinds
+  int64_t nth = 1;
+  Accumulator::Kind accumulator = Accumulator::Kind::kCount;
+};
+
 struct ValuesSource {
   uint32_t rows = 1;  // without columns
 };
@@ -116,6 +159,29 @@ struct AggregateSource {
   Aggregation aggregation;
 };
 
+struct RowsSource {
+  std::vector<Expressions> rows;  // at least one; they read no column
+};
+// The rows of SpreadSinks, one stage after the other.
+struct UnionSource {
+  std::vector<uint32_t> stages;
+  uint32_t width = 0;
+};
+// A left join, followed by the right rows without a match. No key is NULL.
+struct FullJoinSource {
+  JoinSource left_join;
+  ExpressionPtr mirrored;  // the join's condition, for the right columns followed by the left ones
+};
+// Yields the first `kept` columns of a WindowSink's rows, followed by the functions. All
+// expressions are columns.
+struct WindowSource {
+  uint32_t stage = 0;
+  uint32_t width = 0;
+  uint32_t kept = 0;
+  SortOrder order;  // of FrameBound::key
+  std::vector<WindowFunction> functions;
+};
+
 struct FilterStep {
   ExpressionPtr condition;
 };
@@ -126,7 +192,21 @@ struct BroadcastJoinStep {
   Expressions keys;
   Join join;
 };
-// Appends a column, and yields a row for each element of a JSON array.
+// Yields a row for each result of a set-returning function, and appends its columns.
+struct ExpandStep {
+  enum class Kind : uint8_t {
+    kElements,  // of a JSON array
+    kMembers,   // of a JSON object: the key and the value
+    kKeys,
+    kSeries,  // start, stop and step
+    kLast = kSeries,
+  };
+  Kind kind = Kind::kElements;
+  Expressions arguments;
+  bool as_text = false;     // the JSON values
+  bool ordinality = false;  // a further column numbers the results from 1
+};
+// An ExpandStep of kElements without ordinality, in the form that released stores know.
 struct UnnestStep {
   ExpressionPtr array;
   bool as_text = false;
@@ -145,10 +225,25 @@ struct ShuffleSink {
 struct AggregateSink {
   Aggregation aggregation;
 };
+// Also has these groups if they have no rows.
+struct SeededAggregateSink {
+  Aggregation aggregation;
+  std::vector<std::string> groups;  // their encoded keys
+};
+// Passes all columns to one task of the next stage, unsorted.
+struct SpreadSink {};
+// Chooses the next stage's task by the first `partition_keys` keys alone.
+struct WindowSink {
+  ShuffleSink shuffle;
+  uint32_t partition_keys = 0;
+};
 
-using Source = std::variant<ValuesSource, ScanSource, SortedSource, JoinSource, AggregateSource>;
-using Step = std::variant<FilterStep, ProjectStep, BroadcastJoinStep, UnnestStep>;
-using Sink = std::variant<ResultSink, ShuffleSink, AggregateSink>;
+// The order of the alternatives is part of the encoding.
+using Source = std::variant<ValuesSource, ScanSource, SortedSource, JoinSource, AggregateSource,
+                            RowsSource, UnionSource, FullJoinSource, WindowSource>;
+using Step = std::variant<FilterStep, ProjectStep, BroadcastJoinStep, UnnestStep, ExpandStep>;
+using Sink = std::variant<ResultSink, ShuffleSink, AggregateSink, SeededAggregateSink, SpreadSink,
+                          WindowSink>;
 
 struct StageProgram {
   Source source;

@@ -26,6 +26,13 @@ inline void AppendValue(const Value& value, std::string* out) {
   if (fields == 3) writer.SignedVarint(value.size);
 }
 
+// Precedes the keys of a WindowSink: the length of their part that identifies the partition.
+inline constexpr size_t kPartitionLengthBytes = 4;
+
+inline std::string_view PartitionKeyOf(std::string_view key) {
+  return key.substr(0, kPartitionLengthBytes + Reader(key).Fixed32());
+}
+
 // The result points into the reader's input.
 inline Value TakeValue(Reader& reader) {
   uint8_t tag = reader.Byte();

@@ -94,7 +94,7 @@ class FinalAggregation {
 
 }  // namespace
 
-absl::Status RunAggregation(const AggregateSource& source, TaskContext& task, Consumer* next) {
+absl::Status RunSource(const AggregateSource& source, TaskContext& task, Consumer* next) {
   FinalAggregation aggregation(source.aggregation, next);
   return task.ReadStages({source.stage},
                          [&](mapreduce::PairStream* in) { return aggregation.Run(in); });

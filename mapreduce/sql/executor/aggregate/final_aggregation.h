@@ -5,6 +5,6 @@
 
 namespace kvd::sql {
 
-absl::Status RunAggregation(const AggregateSource& source, TaskContext& task, Consumer* next);
+absl::Status RunSource(const AggregateSource& source, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

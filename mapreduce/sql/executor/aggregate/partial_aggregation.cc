@@ -54,6 +54,16 @@ class PartialAggregation final : public OutputConsumer {
     return status.ok() ? StatusOf(states_.context()) : status;
   }
 
+  absl::Status AddEmptyGroups(std::span<const std::string> groups) {
+    if (groups.empty()) return absl::OkStatus();
+    group_keys_.Clear();
+    for (const std::string& group : groups) {
+      group_keys_.bytes += group;
+      group_keys_.EndKey();
+    }
+    return Find(&group_keys_, aggregation_.accumulators.size());
+  }
+
   absl::StatusOr<mapreduce::BlockFileInfo> Finish() override { return table_.Finish(); }
 
  private:
@@ -146,13 +156,25 @@ class PartialAggregation final : public OutputConsumer {
   std::vector<Value*> found_;  // the states of each key of the last Find
 };
 
+absl::StatusOr<std::unique_ptr<OutputConsumer>> StartAggregation(
+    const Aggregation& aggregation, std::span<const std::string> groups, TaskContext& task) {
+  if (absl::Status room = mapreduce::CheckAddressSpace(2 * task.settings.memory_bytes); !room.ok())
+    return room;
+  auto sink = std::make_unique<PartialAggregation>(aggregation, task);
+  if (absl::Status added = sink->AddEmptyGroups(groups); !added.ok()) return added;
+  return sink;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const AggregateSink& sink,
                                                          TaskContext& task) {
-  if (absl::Status room = mapreduce::CheckAddressSpace(2 * task.settings.memory_bytes); !room.ok())
-    return room;
-  return std::make_unique<PartialAggregation>(sink.aggregation, task);
+  return StartAggregation(sink.aggregation, {}, task);
+}
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const SeededAggregateSink& sink,
+                                                         TaskContext& task) {
+  return StartAggregation(sink.aggregation, sink.groups, task);
 }
 
 }  // namespace kvd::sql

@@ -18,5 +18,7 @@ inline constexpr size_t kOrderedNumberBytes = 2;
 // The arguments outlive the result.
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const AggregateSink& sink,
                                                          TaskContext& task);
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const SeededAggregateSink& sink,
+                                                         TaskContext& task);
 
 }  // namespace kvd::sql
