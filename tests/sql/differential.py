@@ -14,17 +14,18 @@ os.environ.setdefault("KVD_BIN", str(TESTS.parent / ".build/tests/bin"))
 sys.path += [str(TESTS / "operations"), str(TESTS / "released")]
 from compare import difference  # noqa: E402
 from engines import InProcess, Postgres, Stores  # noqa: E402
-from random_queries import Generator  # noqa: E402
+from random_composites import CompositeGenerator  # noqa: E402
 from random_tables import ZONES, draw_tables  # noqa: E402
 
 # Errors that a value causes. PostgreSQL's begin with their SQLSTATE: class 22 is "data exception".
 DATA_ERROR = re.compile(r"^22|^0A000 cannot convert|division by zero|out of range|overflow|invalid "
-                        r"input|cannot (cast jsonb|take|get array|convert)|negative|undefined")
+                        r"input|cannot (cast jsonb|take|get array|convert)|negative|undefined"
+                        r"|cannot (delete|set path)|path element|key (must|value)")
 # kvd's numeric has no NaN or infinity, and its interval has at most 32,767 months.
-TYPE_LIMIT = re.compile(r"cannot convert (infinity|NaN) to numeric|interval out of range")
+LIMIT = re.compile(r"cannot convert (infinity|NaN) to numeric|interval out of range|100 stages")
 ROWS, NO_ROWS, BOTH_FAIL = "equal rows", "no rows", "error in both"
 ORDER, DIFFERENT = "error that depends on the evaluation order", "DIFFERENT"
-REFUSED = "value outside the range of kvd's type"
+REFUSED = "beyond a limit of kvd"
 
 
 def draw_plan(chance):
@@ -38,7 +39,7 @@ def judge(query, found, expected):
     described = difference(found, expected, [one.mode for one in query.columns], query.sorted_by)
     if described is None:
         return ROWS if found.rows else NO_ROWS, ""
-    if TYPE_LIMIT.search(found.error or ""):
+    if LIMIT.search(found.error or ""):
         return REFUSED, described
     errors = [result.error for result in (found, expected) if result.error]
     if errors and all(map(DATA_ERROR.search, errors)):
@@ -49,6 +50,15 @@ def judge(query, found, expected):
     return DIFFERENT, described
 
 
+def draw_query(draw, postgres, zone):
+    """Returns a query that PostgreSQL supports, and its result."""
+    while True:
+        query = draw()
+        expected = postgres.query(query.text, zone)
+        if "FULL JOIN is only supported with" not in (expected.error or ""):
+            return query, expected
+
+
 def run_seed(kvd, postgres, seed, queries, constants=0):
     """Yields the outcome of each query over the tables of a seed, and a report."""
     chance = random.Random(seed)
@@ -56,12 +66,13 @@ def run_seed(kvd, postgres, seed, queries, constants=0):
     for table in tables:
         kvd.load(table)
         postgres.load(table)
-    generator = Generator(chance, tables)
+    generator = CompositeGenerator(chance, tables)
     for number in range(queries + constants):
         zone, plan = chance.choice(ZONES), draw_plan(chance)
         for _ in range(2):  # an empty result shows less, so such a query is replaced once
-            query = generator.statement() if number < queries else generator.constant()
-            if (expected := postgres.query(query.text, zone)).rows != []:
+            query, expected = draw_query(
+                generator.statement if number < queries else generator.constant, postgres, zone)
+            if expected.rows != []:
                 break
         outcome, described = judge(query, kvd.query(query.text, zone, **plan), expected)
         yield outcome, f"seed {seed}, query {number}, {zone}, {plan}\n  {query.text}\n  {described}"

@@ -44,6 +44,7 @@ class Generator:
             Relation(table.name, [Expression(*column) for column in COLUMNS.items()],
                      len(table.rows)) for table in tables]
         self.named, self.aliases = [], 0
+        self.outer = []  # the columns of the enclosing queries
 
     def maybe(self, probability):
         return self.chance.random() < probability
@@ -102,7 +103,7 @@ class Generator:
         if not conditions or self.maybe(0.3):
             scope = self.chance.choice([left.columns, right.columns, columns])
             conditions.append(self.condition(scope))
-        how = self.chance.choice(["JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "RIGHT JOIN"])
+        how = self.chance.choice(["JOIN", "LEFT JOIN"] * 2 + ["RIGHT JOIN", "FULL JOIN"])
         condition = (" OR " if self.maybe(0.05) else " AND ").join(conditions)
         return Relation(f"{left.text} {how} {right.text} ON {condition}", columns, rows)
 
@@ -113,7 +114,7 @@ class Generator:
         names = ["id"] if large else self.chance.sample(["id", "a", "b", "s", "n", "d", "p"], 1)
         names += ["u"] * self.maybe(0.1)
         a, b = self.alias(), self.alias()
-        how = self.chance.choice(["JOIN", "LEFT JOIN", "RIGHT JOIN"])
+        how = self.chance.choice(["JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"])
         columns = [Expression(f"{alias}.{name}", kind) for alias in (a, b)
                    for name, kind in COLUMNS.items()]
         return Relation(
@@ -285,7 +286,9 @@ class Generator:
 
     def select(self, depth, rows_max, top=False):
         source, conditions = self.source(depth, rows_max)
-        scope = source.columns
+        scope = source.columns + self.outer
+        if self.outer and self.maybe(0.5):
+            conditions.append(self.equality(self.outer, source.columns))
         if depth > 0 and self.maybe(0.1):
             scope = scope + [self.scalar_subquery(scope)] * 5
         if self.maybe(0.35):
@@ -302,20 +305,24 @@ class Generator:
             if depth > 0 and self.maybe(0.05):
                 test = self.subquery_test(source.columns, depth - 1)
                 outputs.append(Expression(f"({test})", "boolean"))
+        body = f"FROM {source.text}{clause('WHERE', conditions, ' AND ')}{grouping}"
+        return self.project(outputs, body, source.rows, top)
+
+    def project(self, outputs, body, rows, top):
+        """`body`: the clauses from FROM to WINDOW."""
         distinct = self.maybe(0.12) and all(one.mode != CLOSE for one in outputs)
         if distinct:
             outputs = list(map(representative, outputs))
         ordering, order = self.ordering(outputs, top)
         named = order or not top or self.maybe(0.5)
         items = [one.text + f" AS c{n}" * bool(named) for n, one in enumerate(outputs)]
-        text = (f"SELECT {'DISTINCT ' * distinct}{', '.join(items)} FROM {source.text}"
-                f"{clause('WHERE', conditions, ' AND ')}{grouping}{ordering}")
+        text = f"SELECT {'DISTINCT ' * distinct}{', '.join(items)} {body}{ordering}"
         columns = [dataclasses.replace(one, text=f"c{n}") for n, one in enumerate(outputs)]
         if not top and any(one.mode == EQUAL for one in columns):
             items = [f"{determined(one).text} AS {one.text}" for one in columns]
             text = f"SELECT {', '.join(items)} FROM ({text}) {self.alias()}"
             columns = [Expression(one.text, one.kind) for one in columns]
-        return Relation(text, columns, source.rows, order)
+        return Relation(text, columns, rows, order)
 
     def sorted_by_hidden_columns(self):
         """ORDER BY expressions that are not in the result. The unique column makes it total."""

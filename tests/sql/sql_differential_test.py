@@ -1,9 +1,12 @@
 """A few hundred random queries have PostgreSQL's results. tests/long.sh sql runs 20,000."""
+import pathlib
 import random
 import unittest
 
+from compare import difference
 from differential import check
 from engines import InProcess, Postgres, Stores, Table
+from random_tables import draw_tables
 
 
 class Differential(unittest.TestCase):
@@ -18,6 +21,16 @@ class Differential(unittest.TestCase):
     def test_on_a_store(self):
         with Stores(1) as kvd:
             self.assertTrue(check(kvd, self.postgres, [3], queries=36))
+
+    def test_forms_that_are_not_generated(self):
+        with InProcess() as kvd:
+            for table in draw_tables(random.Random(4)):
+                kvd.load(table)
+                self.postgres.load(table)
+            for sql in pathlib.Path(__file__).with_name("forms.sql").read_text().splitlines():
+                with self.subTest(sql):
+                    found = kvd.query(sql, splits=3)
+                    self.assertIsNone(difference(found, self.postgres.query(sql)))
 
     def test_a_narrowed_range_has_all_matching_keys(self):
         """The reference is the same condition on an expression, which cannot narrow the scan."""

@@ -6,7 +6,7 @@ import unittest
 
 from differential import draw_plan
 from engines import InProcess
-from random_queries import Generator
+from random_composites import CompositeGenerator
 from random_tables import draw_table
 
 TOKEN = re.compile(r"'[^']*'|[\w.]+|[-+*/<>=~!@#%^|?:]+|\S")
@@ -35,7 +35,7 @@ class Mutation(unittest.TestCase):
     def test_mutated_statements(self):
         chance, count = random.Random(1), 50_000 if os.environ.get("KVD_TEST_LONG") else 2000
         tables = [draw_table(chance, name, 3) for name in ("t1", "t2", "t3", "t4", "t5", "t6")]
-        generator, executed = Generator(chance, tables), 0
+        generator, executed = CompositeGenerator(chance, tables), 0
         with InProcess() as kvd:
             for table in tables:
                 kvd.load(table)

@@ -1,4 +1,4 @@
-"""Joins in which the rows of one key exceed a task's memory, on each side in turn."""
+"""Joins and windows in which the rows of one key exceed a task's memory, on each side in turn."""
 import os
 import unittest
 
@@ -24,6 +24,12 @@ class Skew(unittest.TestCase):
             f"{select} cold JOIN hot USING (k)": matches,
             f"{select} hot LEFT JOIN cold USING (k)": matches,
             f"{select} cold LEFT JOIN hot USING (k)": with_unmatched,
+            f"{select} hot FULL JOIN cold USING (k)": with_unmatched,
+            f"{select} cold FULL JOIN hot USING (k)": with_unmatched,
+            "SELECT sum(rest), max(least) FROM (SELECT count(*) OVER w AS rest,"
+            " min(pad) OVER w AS least FROM hot WINDOW w AS (PARTITION BY k ORDER BY n"
+            " ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING)) w":
+                [total, f"p{count - 1:0{PAD_BYTES - 1}}"],
             f"SELECT count(*) FROM hot WHERE {exists.format('cold')}": [count - 1],
             f"SELECT count(*) FROM cold WHERE NOT {exists.format('hot')}": [count - 2],
             "SELECT count(DISTINCT pad), percentile_disc(0.5) WITHIN GROUP (ORDER BY n) FROM hot"
@@ -42,6 +48,20 @@ class Skew(unittest.TestCase):
     def test_in_process(self):
         with InProcess() as kvd:
             self.check(kvd, 6000, claimed_bytes=1 << 30, memory_bytes=1 << 16, splits=3)
+
+    def test_a_small_table_is_joined_before_two_larger_ones_multiply(self):
+        """All rows of the larger tables match each other. Only `few` keeps their pairs few."""
+        with InProcess() as kvd:
+            kvd.load(Table("few", {"n": "bigint"}, [["1"], ["2"]]))
+            for name, count in (("small", 2000), ("large", 6000)):
+                kvd.load(Table(name, TYPES, [("0", str(n), "") for n in range(count)]))
+            for near, far in (("small", "large"), ("large", "small")):
+                # Only a pair with a row that `few` does not select divides by zero.
+                result = kvd.query(
+                    f"SELECT count(*) FROM {far} b, {near} a, few WHERE a.k = b.k AND a.n = few.n"
+                    " AND 1 / (a.n - 3 + 0 * b.n) < 9")
+                self.assertEqual(result.error or result.rows,
+                                 [["12000" if far == "large" else "4000"]])
 
     @unittest.skipUnless(os.environ.get("KVD_TEST_LONG"), "tests/long.sh sql runs it")
     def test_on_a_store(self):

@@ -1,0 +1,36 @@
+VALUES (1, 'a'), (2.5, NULL) ORDER BY 1 DESC LIMIT 1
+SELECT NULL AS x, '2021-03-28' AS y UNION SELECT a, d FROM t1
+SELECT a FROM t1 UNION SELECT b FROM t2 ORDER BY a DESC LIMIT 3 OFFSET 1
+(SELECT id FROM t1 ORDER BY id LIMIT 2) UNION ALL (SELECT id FROM t2 ORDER BY id DESC LIMIT 1)
+SELECT a FROM t1 UNION ALL SELECT a FROM t2 INTERSECT SELECT b FROM t3 EXCEPT ALL SELECT 1
+SELECT count(*) FROM (SELECT a FROM large UNION ALL SELECT a FROM empty UNION ALL SELECT 1) u
+WITH w AS (SELECT a FROM t1) SELECT * FROM w EXCEPT SELECT a + 1 FROM w
+SELECT (SELECT max(a) FROM t1 UNION SELECT max(a) FROM t1), (VALUES (1))
+SELECT id FROM t1 WHERE (a, b) IN (VALUES (1, 2), (0, 0), (3, NULL)) IS NOT FALSE
+SELECT id FROM t1 WHERE (a, b) = (SELECT a, b FROM t1 ORDER BY a, b LIMIT 1)
+SELECT count(*), sum(a), GROUPING(a) FROM empty GROUP BY GROUPING SETS ((), (a), ())
+SELECT a, b, count(*) FROM t1 GROUP BY ROLLUP (1, 2)
+SELECT 'all' AS label, a, count(*) FROM t1 GROUP BY ROLLUP (label, a)
+SELECT count(*) FROM t1 GROUP BY ()
+SELECT * FROM (SELECT a, b, count(*) FROM t1 GROUP BY a, CUBE (b)) c WHERE b IS NULL AND a > 0
+SELECT id, sum(a) OVER w, rank() OVER (v ORDER BY b), min(a) OVER (v ORDER BY id ROWS 2 PRECEDING) FROM t1 WINDOW v AS (PARTITION BY p), w AS (v ORDER BY id)
+SELECT id FROM t1 ORDER BY row_number() OVER (ORDER BY a, id) LIMIT 3
+SELECT a, sum(sum(b)) OVER (ORDER BY GROUPING(a), a) FROM t1 GROUP BY ROLLUP (a)
+SELECT * FROM (SELECT id, a, row_number() OVER (PARTITION BY a ORDER BY id) AS n FROM large) w WHERE n <= 2 AND id > 10 AND a < 3
+SELECT DISTINCT ON (1) a, count(*) FROM t1 GROUP BY a, b ORDER BY 1, 2 DESC
+SELECT generate_series(1, a) * 2 AS twice, id FROM t3
+SELECT generate_series(1, count(*)) FROM t3
+SELECT DISTINCT jsonb_object_keys(j) FROM large WHERE jsonb_typeof(j) = 'object'
+SELECT g, count(id) FROM generate_series(0, 9) g LEFT JOIN t1 ON a = g GROUP BY g
+SELECT count(*) FROM large JOIN generate_series(1, 100000) AS g(id) USING (id)
+SELECT * FROM generate_series(9223372036854775806, 9223372036854775807)
+SELECT * FROM generate_series(date '2021-01-31', date '2021-05-01', '1 month')
+SELECT * FROM jsonb_each('{"a": 1, "b": [2]}') WITH ORDINALITY
+SELECT id FROM large WHERE jsonb_typeof(j) = 'array' AND EXISTS (SELECT FROM jsonb_array_elements(j) e WHERE e = '1')
+SELECT id, v.* FROM t3, LATERAL (VALUES ('a', a), ('b', b)) v(name, value)
+SELECT a, (SELECT count(*) FROM t2 WHERE t2.a < t1.a) FROM t1 GROUP BY a
+SELECT id, (SELECT n + count(*) FROM (SELECT a FROM t2) x WHERE x.a < t1.a) FROM t1
+SELECT id, (SELECT count(*) FROM t2 WHERE EXISTS (SELECT FROM t3 WHERE t3.a = t1.a AND t3.b < t2.b)) FROM t1
+SELECT id, (WITH w AS (SELECT t1.a + b AS x FROM t2) SELECT max(x) FROM w) FROM t1
+SELECT count(*) FROM t1 FULL JOIN t2 USING (a) FULL JOIN t3 USING (a) WHERE a IS NULL
+SELECT jsonb_agg(DISTINCT a), jsonb_agg(a) FILTER (WHERE false), jsonb_build_object(), jsonb_build_array() FROM t1
