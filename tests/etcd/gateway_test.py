@@ -192,7 +192,7 @@ class Plain(unittest.TestCase):
             connections[-1].sendall(b"POST /v3/kv/put HTTP/1.1\r\nContent-Length: 16000000\r\n\r\n"
                                     + b" " * 15_000_000)
         with contextlib.suppress(ConnectionResetError):
-            self.assertEqual(connections[0].recv(1), b"")
+            self.assertRegex(connections[0].recv(4096), rb"(?s)^HTTP/1.1 503 .*Retry-After: \d")
         self.kvd.put("a")
 
     def test_slow_clients_hold_up_nobody_and_wake_no_thread(self):
