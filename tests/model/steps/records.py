@@ -46,8 +46,11 @@ def create_or_drop_index(world, field, unique):
         world.data.indexes[PEOPLE + field] = unique
 
 
-@step("collection find, collection show", 2)
+@step("collection find, collection show, collection list", 2)
 def find_records(world):
+    listed = world.kvctl("collection", "list").out
+    if world.data.indexes:
+        require_equal(PEOPLE in listed.split(), True, "a listed collection")
     for field in (index.removeprefix(PEOPLE) for index in world.data.indexes):
         require_equal(field in world.kvctl("collection", "show", PEOPLE).out, True, "a shown index")
         rows = world.kvctl("collection", "find", PEOPLE, field).out.splitlines()
