@@ -1,6 +1,7 @@
 #include "server/node/store_reporter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/runtime/running_loop.h"
@@ -95,12 +96,15 @@ void StoreReporter::ReportToAnybody(const wire::StoreRequest& report) {
     if (info.kind == ErrorKind::kNotLeader && info.leader) {
       node_.routing->NoteAddress(info.leader, info.leader_address);
       node_.routing->NoteLeader(shardctrler::kControllerGroup, info.leader);
+      if (info.leader_address != node_.routing->AddressOf(info.leader))
+        moved_leader_address_ = info.leader_address;
       ReportSoon();
     }
     OnReported(std::move(answer));
   };
   if (addresses.empty()) return ended(absl::UnavailableError("no other store is known"));
-  const std::string& next = addresses[asked_anybody_++ % addresses.size()];
+  std::string next = std::exchange(moved_leader_address_, "");
+  if (next.empty()) next = addresses[asked_anybody_++ % addresses.size()];
   node_.caller->ToAddress(next, report, node_.options.report_interval, std::move(ended));
 }
 

@@ -55,6 +55,9 @@ class StoreReporter {
   QuotaSync quota_sync_{node_.groups};
   MonotonicTime next_report_ = kLongAgo;
   bool reporting_ = false;
+  // The address that another store named for the controller's leader, if it differs from the known
+  // one. Either can be outdated, so it is used for one report only.
+  std::string moved_leader_address_;
   size_t asked_anybody_ = 0;                    // how often
   uint64_t reported_term_ = 0;                  // of the leader that knows everything; 0: none
   uint64_t report_number_ = 0;                  // of the last report

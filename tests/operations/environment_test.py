@@ -180,6 +180,22 @@ class Restarts(unittest.TestCase):
         until(lambda: f'store 2 at "{cluster.address(2)}" has not responded'
               in cluster.ctl("health", code=None))
 
+    def test_a_store_finds_a_controller_that_has_taken_its_address(self):
+        cluster = self.enterContext(Cluster(3))
+
+        def listed(n):
+            rows = [line.split()[:2] for line in cluster.ctl("store", "list").splitlines()]
+            return [str(n), cluster.address(n)] in rows
+
+        for n in (2, 3):
+            cluster.stop(n)
+        cluster.ports[2], cluster.ports[3] = cluster.ports[3], cluster.ports[2]
+        cluster.start(3)
+        until(lambda: listed(3))
+        cluster.ctl("member", "transfer", "--group", "1", "3")
+        cluster.start(2)
+        until(lambda: listed(2))
+
     def test_the_deepest_statements_do_not_depend_on_the_stack_limit(self):
         cluster = self.enterContext(Cluster(1))
         cluster.stop(1)
