@@ -51,7 +51,7 @@ kvd_folder(tools/admin DEPS kvd_client_lib_connection PRIVATE_DEPS kvd_proto_typ
 
 # Infers the types of columns, and names tables as SQL does.
 kvd_folder(tools/types
-  DEPS kvd_mapreduce_sql_values kvd_proto_types absl::flat_hash_map absl::flat_hash_set absl::statusor)
+  DEPS kvd_mapreduce_sql_values kvd_proto_types absl::flat_hash_map absl::flat_hash_set absl::statusor absl::time)
 
 # Table descriptors during imports, exports and restores.
 kvd_folder(tools/tables DEPS kvd_client kvd_client_tools_types kvd_proto_types)

@@ -20,7 +20,7 @@ bool IsFormula(std::string_view cell) {
 
 std::string TableText::Header() { return format == RowFormat::kJson ? "" : Row(columns); }
 
-std::string TableText::Row(std::vector<std::string> cells) {
+std::string TableText::Row(std::vector<std::string> cells, const std::vector<size_t>& texts) {
   for (size_t i = 0; i < cells.size(); ++i) {
     std::string& cell = cells[i];
     if (format == RowFormat::kText) cell = Escape(cell);
@@ -31,7 +31,8 @@ std::string TableText::Row(std::vector<std::string> cells) {
     ++guarded;
   }
   if (format == RowFormat::kJson) return "{" + absl::StrJoin(cells, ", ") + "}\n";
-  return (format == RowFormat::kCsv ? JoinCsv(cells) : absl::StrJoin(cells, "\t")) + "\n";
+  return (format == RowFormat::kCsv ? JoinCsv(cells, ',', texts) : absl::StrJoin(cells, "\t")) +
+         "\n";
 }
 
 void TableText::SetStoredLayout(const std::vector<std::string>& stored, char stored_delimiter) {
@@ -56,11 +57,16 @@ absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the value ", Printable(value), " is not a row of ", columns.size(), " columns"));
     std::vector<std::string> cells = std::exchange(parser.fields(), {});
+    std::vector<size_t> texts = parser.quoted();
     if (!places.empty()) {
       std::vector<std::string> stored = cells;
-      for (size_t i = 0; i < places.size(); ++i) cells[i] = std::move(stored[places[i]]);
+      texts.clear();
+      for (size_t i = 0; i < places.size(); ++i) {
+        cells[i] = std::move(stored[places[i]]);
+        if (std::ranges::binary_search(parser.quoted(), places[i])) texts.push_back(i);
+      }
     }
-    lines += Row(std::move(cells));
+    lines += Row(std::move(cells), texts);
   }
   return lines;
 }

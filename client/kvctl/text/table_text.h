@@ -25,7 +25,8 @@ struct TableText {
   std::string Header();
   // The lines for a value, which holds rows of CSV.
   absl::StatusOr<std::string> Rows(std::string_view value);
-  std::string Row(std::vector<std::string> cells);
+  // `texts`: see JoinCsv.
+  std::string Row(std::vector<std::string> cells, const std::vector<size_t>& texts = {});
 };
 
 // Whether a spreadsheet would evaluate this cell of a CSV file.

@@ -21,6 +21,7 @@ struct ImportArgs {
   std::vector<std::string> paths;
   std::string name;
   std::vector<std::string> types;
+  std::vector<std::string> date_formats;
   PairImport pairs;
   files::Hints hints;
   files::LoadOptions load;
@@ -85,6 +86,8 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
       if (!args.types.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --type needs --format jsonl");
+      if (!args.load.cells.empty())
+        return absl::InvalidArgumentError(path + " has its own keys, and no cells to convert");
       if (args.dry_run)
         return absl::InvalidArgumentError(path +
                                           " has its own keys: --dry-run needs --format jsonl");
@@ -106,6 +109,13 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
 // Gives the exit code.
 int ImportRecords(Context& context, ImportArgs& args) {
   args.load.types = OrFail(tables::ParseDeclarations(args.types));
+  for (const std::string& text : args.date_formats) {
+    auto format = tables::TimeFormat::Parse(text);
+    if (!format.ok())
+      throw Failure{
+          absl::InvalidArgumentError(absl::StrCat("--date-format ", format.status().message()))};
+    args.load.cells.time_formats.push_back(*std::move(format));
+  }
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
   std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
   if (args.dry_run && !atomic)
@@ -126,6 +136,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
   progress.Clear();
   if (args.dry_run) {
     OrFail(status);
+    for (const std::string& line : loader.CellNotes()) std::cerr << line << "\n";
     ShowDryRun(context, {{"imported", loader.records()},
                          {"refused", loader.refused()},
                          {"deleted", loader.replaced_keys()}});
@@ -138,6 +149,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     std::cerr << "--replace deleted the " << loader.replaced_keys() << " keys of the prefix\n";
   if (records + loader.refused() == 0 && !args.pairs.file.empty()) return 0;
   for (const std::string& line : loader.TypeNotes()) std::cerr << line << "\n";
+  for (const std::string& line : loader.CellNotes()) std::cerr << line << "\n";
   progress.Done(records, loader.bytes());
   if (repeats > 0)
     std::cerr << repeats << " records repeat a key, and the last one counts: " << records - repeats
@@ -187,8 +199,25 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints.backslashes);
   add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
   add_choice("--comments", "Whether rows that begin with # are skipped", &hints.comments);
+  add_choice("--quoted-nulls",
+             R"(Whether a quoted cell can be NULL; with no, "" is the empty text)",
+             &args->load.cells.quoted_nulls);
+  add("--decimal-mark", "Convert numbers such as 1.234,50 or 1,234.50, which have this mark",
+      [args](const std::string& mark) { args->load.cells.decimal_mark = mark[0]; })
+      ->check(CLI::IsMember({",", "."}));
   for (CLI::Option* option :
-       {command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
+       {command
+            ->add_option("--null", args->load.cells.nulls,
+                         "A cell that means NULL, such as N/A; may be repeated")
+            ->type_name("TEXT")
+            ->allow_extra_args(false),
+        command
+            ->add_option(
+                "--date-format", args->date_formats,
+                "Convert dates and times of this format, such as %d.%m.%Y; may be repeated")
+            ->type_name("FORMAT")
+            ->allow_extra_args(false),
+        command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
             ->check(CLI::IsMember({"lf", "cr"})),
         command->add_option("--skip", hints.skip, "Number of lines to skip at the beginning"),
         command->add_flag("--ragged", hints.ragged,

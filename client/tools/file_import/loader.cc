@@ -111,6 +111,11 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
 }
 
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
+  if (shape.kind != Shape::Kind::kTable && !options_.cells.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--null, --quoted-nulls, --decimal-mark and --date-format apply only to CSV: the file is ",
+        Describe(LayoutOf(shape))));
+  }
   key_columns_.clear();
   for (const std::string& column : options_.key) {
     key_columns_.push_back(ColumnOf(shape, column));
@@ -129,6 +134,8 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (!replaced.ok()) return replaced.status();
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
   if (!status.ok()) return status;
+  if (!cells_ && shape.kind == Shape::Kind::kTable)
+    cells_.emplace(options_.cells, LayoutOf(shape), table_.KnownTypes());
   begun_ = loading_ = true;
   if (change_ != nullptr && !*replaced && options_.key.empty())
     change_->edits().RequireEmpty(KeysOfFile(source.name, shape));
@@ -220,7 +227,10 @@ std::string_view Loader::MakeRow(const std::string& name, const Shape& shape, Fi
     record->fault = std::string(delimiter.status().message());
   } else if (shape.kind == Shape::Kind::kTable) {
     bool plain = !record->plain.empty() && *delimiter == shape.dialect.delimiter;
-    if (!plain) record->text = JoinCsv(record->cells, *delimiter);
+    if (!plain) record->text = JoinCsv(record->cells, *delimiter, record->quoted);
+    // JoinCsv would quote a single cell that is NULL.
+    if (!plain && !options_.cells.empty() && record->text == R"("")" && record->quoted.empty())
+      record->text.clear();
     value = plain ? record->plain : record->text;
   }
   if (key_.size() > kKeyBytesMax)
@@ -261,6 +271,9 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
       more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
+    if (cells_ && record.fault.empty() &&
+        cells_->Read(&record.cells, &record.quoted, {path, record.line}, &record.fault))
+      record.plain = {};
     std::string_view value = MakeRow(name, shape, &record);
     const tables::JsonRow* json = shape.kind == Shape::Kind::kTable ? nullptr : &record.json;
     if (record.fault.empty())

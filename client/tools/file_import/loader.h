@@ -10,6 +10,7 @@
 #include "client/tools/file_import/seen_keys.h"
 #include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_import.h"
+#include "client/tools/types/cell_reading.h"
 
 namespace kvd::files {
 
@@ -19,6 +20,7 @@ struct LoadOptions {
   bool replace = false;           // deletes an earlier file of this name; with `key`, all rows
   uint64_t bad_records = 100;     // the load ends at one more
   std::vector<ColumnType> types;  // declared for the table
+  tables::CellRules cells;
   std::function<void(const std::string&)> note;  // a line for the user
   std::function<void(uint64_t records, uint64_t bytes)> progress;
 };
@@ -44,6 +46,10 @@ class Loader {
 
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const { return table_.TypeNotes(); }
+  // The conversions of cells, and the doubts about them, as lines for the user.
+  std::vector<std::string> CellNotes() const {
+    return cells_ ? cells_->Notes() : std::vector<std::string>();
+  }
 
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
@@ -73,7 +79,8 @@ class Loader {
   backup::BatchWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
-  bool begun_ = false;               // a file has been prepared
+  std::optional<tables::CellReading> cells_;  // from the first file, if it is a table
+  bool begun_ = false;                        // a file has been prepared
   bool loading_ = false;             // the last file that was prepared is not loaded to its end
   bool changed_ = false;             // that file may have written or deleted rows
   std::vector<size_t> key_columns_;  // positions in the current file

@@ -176,6 +176,7 @@ bool RecordFile::SplitPlainRow(std::string_view line, FileRecord* record) const 
 }
 
 bool RecordFile::ParseRow(std::string_view line, FileRecord* record) {
+  record->quoted.clear();
   if (SplitPlainRow(line, record)) return true;
   CsvParser parser(shape_.dialect);
   CsvParser::Row row = parser.Feed(line);
@@ -191,6 +192,7 @@ bool RecordFile::ParseRow(std::string_view line, FileRecord* record) {
       return Fail(absl::StrCat("a quote in line ", record->line, " is not closed", advice()));
   }
   record->cells.swap(parser.fields());
+  record->quoted = parser.quoted();
   if (row == CsvParser::Row::kMalformed)
     record->fault = absl::StrCat("text follows a closing quote in line ", lines_, advice());
   if (!spanned.empty() && LinesLookLikeRows(shape_, spanned)) {

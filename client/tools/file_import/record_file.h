@@ -16,6 +16,7 @@ struct FileRecord {
   uint64_t number = 0;             // rises within the file: the line, or the place in a JSON array
   std::string text;                // but of a table
   std::vector<std::string> cells;  // of a table: one for each column
+  std::vector<size_t> quoted;      // of a table: see CsvParser
   // Of a table, if not empty: the cells as JoinCsv joins them with the file's delimiter. Valid
   // until the next record is read.
   std::string_view plain;

@@ -216,6 +216,11 @@ absl::StatusOr<char> TableImport::DelimiterAt(const std::string& key) const {
                    ", which holds ", Describe(table->second.layout), ", not ", Describe(layout_)));
 }
 
+std::vector<ColumnType> TableImport::KnownTypes() const {
+  if (!own_types_) return {};
+  return own_types_->InitialTypes().value_or(std::vector<ColumnType>());
+}
+
 absl::Status TableImport::AddRow(const std::string& key, const TypedRow& row, std::string* fault) {
   if (!own_types_) return absl::OkStatus();
   const auto* table = TableBelow(key);

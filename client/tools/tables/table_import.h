@@ -45,6 +45,9 @@ class TableImport {
   absl::Status Finish(bool file_is_stored);
   // Removes the mark that an earlier import has left for a file whose rows are now deleted.
   absl::Status RemoveMark(const std::string& name);
+  // The types that the declarations and the kept rows give to columns. Call it before the first
+  // row.
+  std::vector<ColumnType> KnownTypes() const;
   bool marked() const { return marked_; }
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const;

@@ -25,14 +25,20 @@ class CsvParser {
   // `line` includes its line end, if it has one. kOpen: it ends within quotes, and the next line
   // continues the row. kMalformed: text follows a closing quote.
   Row Feed(std::string_view line) {
-    if (!open_) fields_.clear();
+    if (!open_) {
+      fields_.clear();
+      quoted_.clear();
+    }
     size_t end = line.find_last_not_of("\r\n") + 1;
     for (size_t at = 0;; ++at) {
       if (!open_) {
         fields_.emplace_back();
         at = SkipSpaces(line, at);
         open_ = dialect_.quotes && at < end && line[at] == '"';
-        if (open_) ++at;
+        if (open_) {
+          quoted_.push_back(fields_.size() - 1);
+          ++at;
+        }
       }
       if (open_) {
         at = SkipSpaces(line, TakeQuoted(line, at));
@@ -48,6 +54,8 @@ class CsvParser {
     }
   }
   std::vector<std::string>& fields() { return fields_; }
+  // The ascending positions of the fields that were in quotes.
+  const std::vector<size_t>& quoted() const { return quoted_; }
 
  private:
   size_t SkipSpaces(std::string_view line, size_t at) const {
@@ -75,6 +83,7 @@ class CsvParser {
   CsvDialect dialect_;
   bool open_ = false;
   std::vector<std::string> fields_;
+  std::vector<size_t> quoted_;
 };
 
 // The fields of one row; nothing if its quotes are wrong.
@@ -85,14 +94,18 @@ inline std::optional<std::vector<std::string>> SplitCsv(std::string_view row,
   return std::move(parser.fields());
 }
 
-// Without a line end. Never empty if there is a field: an empty line is no row.
+// Without a line end. Never empty if there is a field: an empty line is no row. An empty field is
+// quoted if its position is among the ascending `texts`: SQL then reads it as text, not as NULL.
 template <class Fields>
-std::string JoinCsv(const Fields& fields, char delimiter = ',') {
+std::string JoinCsv(const Fields& fields, char delimiter = ',',
+                    const std::vector<size_t>& texts = {}) {
   auto is_special = [=](char c) { return c == delimiter || c == '"' || c == '\r' || c == '\n'; };
   std::string row;
+  size_t position = 0;
   for (std::string_view field : fields) {
     if (std::any_of(field.begin(), field.end(), is_special) ||
-        (field.empty() && fields.size() == 1)) {
+        (field.empty() &&
+         (fields.size() == 1 || std::binary_search(texts.begin(), texts.end(), position)))) {
       row += '"';
       for (char c : field) row.append(c == '"' ? 2 : 1, c);
       row += '"';
@@ -100,6 +113,7 @@ std::string JoinCsv(const Fields& fields, char delimiter = ',') {
       row += field;
     }
     row += delimiter;
+    ++position;
   }
   if (!row.empty()) row.pop_back();
   return row;

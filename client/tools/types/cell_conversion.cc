@@ -1,0 +1,99 @@
+#include "client/tools/types/cell_conversion.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/tools/types/cell_kind.h"
+#include "client/tools/types/declarations.h"
+#include "proto/foundation/encoding/bytes.h"
+
+namespace kvd::tables {
+
+CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& columns,
+                               const std::vector<ColumnType>& known)
+    : rules_(std::move(rules)) {
+  for (const std::string& name : columns) {
+    Column& column = columns_.emplace_back(Column{name});
+    const ColumnType* type = FindColumn(known, name);
+    if (type == nullptr || type->empty) continue;
+    const bool number =
+        type->type == "bigint" || type->type == "numeric" || type->type == "double precision";
+    const bool time = type->type == "date" || type->type.starts_with("timestamp");
+    column.reading = number && rules_.decimal_mark          ? Reading::kNumbers
+                     : time && !rules_.time_formats.empty() ? Reading::kTimes
+                                                            : Reading::kUnchanged;
+    column.declared = type->declared;
+  }
+}
+
+bool CellConversion::Convert(std::vector<std::string>* cells, const std::vector<size_t>& quoted,
+                             std::string* fault) {
+  bool changed = false;
+  for (size_t at = 0; at < columns_.size() && fault->empty(); ++at) {
+    std::string& cell = (*cells)[at];
+    if (cell.empty()) continue;
+    if (std::ranges::count(rules_.nulls, cell) != 0 &&
+        (rules_.quoted_nulls.value_or(true) || !std::ranges::binary_search(quoted, at))) {
+      cell.clear();
+      changed = true;
+    } else if (columns_[at].reading != Reading::kUnchanged) {
+      changed |= ConvertCell(&columns_[at], &cell, fault);
+    }
+  }
+  return changed;
+}
+
+std::optional<std::string> CellConversion::StandardTime(const std::string& cell) const {
+  for (const TimeFormat& format : rules_.time_formats) {
+    if (std::optional<std::string> time = format.Standard(cell)) return time;
+  }
+  return std::nullopt;
+}
+
+bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string* fault) const {
+  Reading reading = Reading::kTimes;
+  std::optional<std::string> standard;
+  if (column->reading != Reading::kNumbers) standard = StandardTime(*cell);
+  if (!standard && column->reading != Reading::kTimes && rules_.decimal_mark) {
+    standard = StandardNumber(*cell, *rules_.decimal_mark);
+    reading = Reading::kNumbers;
+  }
+  if (standard) {
+    if (*standard == *cell) return false;
+    if (column->example.empty())
+      column->example = absl::StrCat(Printable(*cell), " is ", *standard);
+    column->reading = reading;
+    *cell = *std::move(standard);
+    return true;
+  }
+  const CellKind kind = ClassifyCell(*cell);
+  const bool numbers = column->reading == Reading::kNumbers;
+  const bool iso = kind >= CellKind::kDate && kind <= CellKind::kTimestampTz;
+  // A declared type accepts further numbers, such as 007, and checks them itself.
+  const bool unmarked =
+      kind == CellKind::kNonFinite || (column->declared && cell->find_first_of(".,") == cell->npos);
+  if (numbers ? unmarked : iso || (column->reading == Reading::kOpen && unmarked)) return false;
+  if (column->reading == Reading::kOpen) {
+    column->reading = Reading::kUnchanged;
+    return false;
+  }
+  *fault = absl::StrCat("column ", Printable(column->name), " has ", numbers ? "numbers" : "dates",
+                        ", but ", Printable(*cell), " does not fit ",
+                        numbers ? "--decimal-mark" : "--date-format",
+                        "; --null reads a cell as NULL, and --type ",
+                        Printable(column->name + "=text"), " keeps the column unchanged");
+  return false;
+}
+
+std::vector<std::string> CellConversion::Notes() const {
+  std::vector<std::string> notes;
+  for (const Column& column : columns_) {
+    if (!column.example.empty())
+      notes.push_back(
+          absl::StrCat("column ", Printable(column.name), " is converted: ", column.example));
+  }
+  return notes;
+}
+
+}  // namespace kvd::tables

@@ -1,0 +1,58 @@
+// Rewrites the cells of a CSV file in the forms that a table stores, by the user's description of
+// the file. Pure; used by one thread.
+//
+// A column is converted from its first cell that needs it, unless an earlier cell has shown that it
+// is text. Afterwards a cell that does not fit rejects its row, so no column mixes the two
+// readings.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/tools/types/local_forms.h"
+#include "proto/types/table_descriptor.h"
+
+namespace kvd::tables {
+
+struct CellRules {
+  std::vector<std::string> nulls;  // cells that mean NULL, beside the empty one
+  // Whether a quoted cell can be NULL. Unset: it can, and the user has not said so.
+  std::optional<bool> quoted_nulls;
+  std::optional<char> decimal_mark;
+  std::vector<TimeFormat> time_formats;
+
+  bool empty() const {
+    return nulls.empty() && !quoted_nulls && !decimal_mark && time_formats.empty();
+  }
+};
+
+class CellConversion {
+ public:
+  // `known`: the types that the table's rows or declarations already give to columns.
+  CellConversion(CellRules rules, const std::vector<std::string>& columns,
+                 const std::vector<ColumnType>& known);
+
+  // `quoted`: see CsvParser. Returns whether a cell has changed. Sets `*fault` to reject the row.
+  bool Convert(std::vector<std::string>* cells, const std::vector<size_t>& quoted,
+               std::string* fault);
+  // Lines for the user that name the converted columns.
+  std::vector<std::string> Notes() const;
+
+ private:
+  enum class Reading { kOpen, kNumbers, kTimes, kUnchanged };
+  struct Column {
+    std::string name;
+    Reading reading = Reading::kOpen;
+    bool declared = false;
+    std::string example;  // the first conversion; empty: there was none
+  };
+
+  std::optional<std::string> StandardTime(const std::string& cell) const;
+  bool ConvertCell(Column* column, std::string* cell, std::string* fault) const;
+
+  const CellRules rules_;
+  std::vector<Column> columns_;
+};
+
+}  // namespace kvd::tables

@@ -1,0 +1,116 @@
+"""A cell is read as its author meant it, or the import names the option that does so."""
+import re
+import shlex
+import subprocess
+import unittest
+
+from stores import Cluster
+
+GERMAN = ("id;day;amount;qty\n1;01.03.2024;1.234,50;9\n2;13.11.2024;99,25;10\n"
+          "3;25.12.2023;5,75;1.200\n")
+# The cells of a column, and its minimum and maximum.
+FORMS = {
+    ("9.5", "N/A", "100.25", "-"): "9.5,100.25",
+    ('"1,234.50"', "99.25", "5"): "5,1234.50",
+    ('"1\u00a0234,5"', '"\u22127,25"', "80"): "-7.25,1234.5",
+    ("1'200", "90", "n/a"): "90,1200",
+    ('"12,34,567.00"', "99"): "99,1234567.00",
+    ("Sep 1 2009", "Apr 12 2010", "NULL"): "2009-09-01,2010-04-12",
+    ("12/31/2023 11:05 PM", "1/2/2024 9:00 AM"): "2023-12-31 23:05:00,2024-01-02 09:00:00",
+    ("31/12/23", "01/02/24", "2022-05-06"): "2022-05-06,2024-02-01",
+    ("2024-01-31", "\\N", "2023-12-01"): "2023-12-01,2024-01-31",
+    ("12E3", "450", "13"): "12E3,450",
+    ("b", "NULL", "a"): "a,b"}
+CLEAN = ('id,price,rate,day,zip,version,address,size,note,large\n'
+         '1,9.50,1.200,2024-01-31,01234,1.2.10,10.0.0.1,N/A,"a, b",1e+20\n'
+         '2,12,3.125,2024-02-01,99999,1.10.2,192.168.100.200,large,,2e-3\n')
+
+
+class Cells(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(1))
+
+    def load(self, table, text, *flags, code=0, name="f"):
+        """Returns standard error."""
+        words = [*self.cluster.kvctl(), "import", "-", "--prefix", f"{table}/", "--name", name,
+                 "--format", "csv", "--header", "yes", *flags]
+        done = subprocess.run(list(map(str, words)), input=text, capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr
+
+    def row(self, query):
+        return self.cluster.ctl("sql", "--format", "csv", query).splitlines()[1]
+
+    def follow_advice(self, table, text):
+        """Imports the text again, with the first option that each warning names."""
+        advice = re.findall(r"warning: .*?: import with (.*?)(?: if | or | to |$)",
+                            self.load(table, text), re.M)
+        self.assertTrue(advice)
+        told = self.load(table, text, "--replace", *shlex.split(" ".join(dict.fromkeys(advice))))
+        self.assertNotIn("warning", told)
+        return told
+
+    def test_the_advice_leads_to_the_right_values(self):
+        for number, (cells, extremes) in enumerate(FORMS.items()):
+            with self.subTest(cells):
+                self.follow_advice(f"form{number}", "id,v\n" + "".join(f"1,{v}\n" for v in cells))
+                self.assertEqual(self.row(f"SELECT min(v), max(v) FROM form{number}"), extremes)
+
+    def test_a_german_spreadsheet(self):
+        told = self.follow_advice("german", GERMAN)
+        self.assertIn('column "qty" is converted: "1.200" is 1200', told)
+        self.assertEqual(self.row("SELECT sum(qty), max(amount), max(day) FROM german"),
+                         "1219,1234.50,2024-11-13")
+        told = self.load("german", "id;day;amount;qty\n4;;;2.500\n", name="more")
+        self.assertIn('"qty" reads "2.500" at -:2 as a fraction', told)
+
+    def test_an_ambiguous_date_is_not_guessed(self):
+        self.assertIn("--date-format '%d/%m/%Y' or --date-format '%m/%d/%Y'",
+                      self.load("ambiguous", "id,day\n1,01/02/2024\n"))
+
+    def test_amounts_are_reported(self):
+        self.assertIn('amounts such as "$9.50"', self.load("money", "id,v\n1,$9.50\n2,$10\n"))
+
+    def test_a_clean_file_has_no_warning(self):
+        self.assertNotIn("warning", self.load("clean", CLEAN))
+        self.assertNotIn("warning", self.load("points", "a;b\n1.200;0.5\n"))
+        self.assertNotIn("warning", self.load("quoted", '"a","b"\n"x",""\n"y","z"\n'))
+
+    def test_the_empty_text_survives_an_import_and_an_export(self):
+        text = 'id,url,code\n1,"",NA\n2,,"NA"\n3,a,""\n'
+        counts = "SELECT count(url), count(*) FILTER (WHERE url = ''), count(code) FROM empty"
+        self.assertIn("--quoted-nulls no", self.load("empty", text))
+        self.assertEqual(self.row(counts), "1,0,2")
+        self.load("empty", text, "--replace", "--quoted-nulls", "no", "--null", "NA")
+        self.assertEqual(self.row(counts), "2,1,2")
+        self.assertEqual(self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "csv"),
+                         'id,url,code\n1,"",\n2,,NA\n3,a,""\n')
+
+    def test_a_marker_in_the_only_column_is_null(self):
+        self.load("single", "v\na\nN/A\n", "--null", "N/A")
+        self.assertEqual(self.row("SELECT count(*), count(v) FROM single"), "2,1")
+
+    def test_a_column_never_mixes_two_readings(self):
+        text = "id;version;name\n1;1.200;x\n2;1.5;1.300\n"
+        told = self.load("mixed", text, "--decimal-mark", ",", code=1)
+        self.assertIn('-:3: rejected: column "version" has numbers, but "1.5" does not fit', told)
+        self.load("mixed", text, "--decimal-mark", ",", "--replace", "--type", "version=text")
+        self.load("mixed", "id;version;name\n3;2.000;2.000\n", "--decimal-mark", ",", name="more")
+        self.assertEqual(self.row("SELECT string_agg(version || '/' || name, ' ') FROM mixed"),
+                         "1.200/x 1.5/1.300 2.000/2.000")
+
+    def test_a_converted_column_can_be_the_key(self):
+        self.load("keyed", "at,v\n31.12.2023 23:30 +01:00,1\n", "--key", "at",
+                  "--date-format", "%d.%m.%Y %H:%M %z")
+        self.assertEqual(self.row("SELECT _key FROM keyed"), "keyed/2023-12-31 22:30:00Z")
+
+    def test_wrong_options_are_refused(self):
+        for flags, message in {("--date-format", "DD.MM.YYYY"): "needs a year, a month and a day",
+                               ("--date-format", "%d.%m.%Y %Z"): 'has the field "%Z"',
+                               ("--date-format", "%d.%m.%Y%"): 'has the field "%"',
+                               ("--decimal-mark", "comma"): "--decimal-mark"}.items():
+            self.assertIn(message, self.load("refused", GERMAN, *flags, code=2))
+        self.assertIn("apply only to CSV", self.cluster.ctl(
+            "import", "-", "--prefix", "refused/", "--null", "x", text='{"a": 1}\n', code=2))
