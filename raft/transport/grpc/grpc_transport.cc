@@ -195,6 +195,10 @@ std::string GrpcTransport::WhyRefused(StoreId store) const {
 std::string GrpcTransport::Take(Peer& peer, pb::MessageBatch* batch) {
   std::string refused = WhyRefused(peer.store);
   if (!refused.empty()) return refused;
+  // Another store may have taken the address. Its log count would mark the peer as an old copy.
+  StoreId responder(batch->hello().store_id());
+  if (responder && responder != peer.store)
+    return "store " + responder.ToString() + " is at this address";
   if (batch->hello().has_who()) peer.who = batch->hello().who();
   // As if it were lost: another process may speak for the store by the time of the next one.
   if (!Admits(peer.store, peer.who)) return "";
