@@ -5,8 +5,9 @@
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
 #                 [standby] [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
-#                 [go] [tuples]
+#                 [go] [tuples] [slow]
 #
+#   slow      the CTest tests in tests/slow_tests.txt
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
 #   standby   5,000 seeds of two clusters that follow each other
@@ -53,6 +54,7 @@ source tests/tools/steps.sh
 show_help "${1:-}"
 bin=.build/tests/tests
 
+step_slow() { run_ctest .build/tests -R "$(slow_tests)"; }
 step_seeds() { $bin/sim/soak --seeds 20000; }
 step_worlds() {
   $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000 &&
@@ -155,5 +157,5 @@ step_kubernetes() {
       /usr/bin/python3 -B -m unittest -v kubernetes_failover_test
 }
 
-run_steps "" "seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python go tuples sql backup minio
+run_steps "" "slow seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python go tuples sql backup minio
   endurance released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

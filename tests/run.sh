@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and runs all tests. Lists the skipped cases; the last line says how many tests passed.
+# Installs what is missing, builds, and runs the tests. Lists the skipped cases; the last line says how many tests passed.
 #
 #   tests/run.sh [--long] [CTEST ARGUMENT ...]
 #   tests/run.sh --affected [COMMIT] [CTEST ARGUMENT ...]
 #   tests/run.sh --sanitizers [STEP ...]
 #
+# Without CTest arguments, the tests in tests/slow_tests.txt are omitted.
 # --affected runs only the tests that the changes since COMMIT (default: HEAD) can affect. --long runs tests/long.sh
 # afterwards: what takes too long for every change. --sanitizers runs tests/sanitizers.sh instead.
 set -euo pipefail
@@ -26,6 +27,7 @@ if [ -n "$since" ]; then
   affected=$(python3 -B tests/tools/affected.py .build/tests "$since")
   set -- -R "^(${affected//$'\n'/|})\$" "$@"
 fi
+[ $# -gt 0 ] || set -- -E "$(slow_tests)"
 cmake --build --preset tests
 status=0
 run_ctest .build/tests "$@" || status=$?

@@ -61,6 +61,9 @@ run_ctest() {
   return $status
 }
 
+# slow_tests: prints a regular expression that matches the tests in tests/slow_tests.txt.
+slow_tests() { echo "^($(grep '^[a-z]' tests/slow_tests.txt | paste -sd '|'))\$"; }
+
 # minimal_debian SUITE DIRECTORY: installs a minimal Debian root, unless the directory has one already.
 minimal_debian() {
   [ ! -e "$2/done" ] || return 0
