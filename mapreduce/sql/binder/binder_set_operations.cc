@@ -1,5 +1,6 @@
 // VALUES, UNION, INTERSECT and EXCEPT.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,12 +15,11 @@ void CollectOperands(const Syntax& select, const Syntax& top,
                      std::vector<const Syntax*>* operands) {
   for (const Syntax* operand : {&select["larg"], &select["rarg"]}) {
     auto has = [operand](const char* clause) { return (*operand)[clause].present; };
-    const bool merges =
-        top["op"].text == "SETOP_UNION" && (*operand)["op"].text == "SETOP_UNION" &&
-        (has("all") || !top["all"]) &&
-        std::ranges::none_of(std::initializer_list{"sortClause", "limitCount", "limitOffset",
-                                                   "withClause", "lockingClause"},
-                             has);
+    const bool merges = top["op"].text == "SETOP_UNION" && (*operand)["op"].text == "SETOP_UNION" &&
+                        (has("all") || !top["all"]) &&
+                        std::ranges::none_of(std::array{"sortClause", "limitCount", "limitOffset",
+                                                        "withClause", "lockingClause"},
+                                             has);
     merges ? CollectOperands(*operand, top, operands) : operands->push_back(operand);
   }
 }

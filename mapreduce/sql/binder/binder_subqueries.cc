@@ -112,7 +112,7 @@ ExpressionPtr Binder::BindAny(const Syntax& node, const Place& place) {
   if (operands.size() == 1 && subquery.values.size() != 1)
     return diagnostics_.Fail(node, "the subquery must return one column");
   const ExpressionPtr comparison = CompareRows(node, outcomes, operands, subquery.values);
-  const ExpressionPtr found = AddMark(subquery.rows, Conjuncts(comparison), place);
+  ExpressionPtr found = AddMark(subquery.rows, Conjuncts(comparison), place);
   if (diagnostics_.failed()) return found;
   const ExpressionPtr unknown = BindAnyUnknown(node, operands, subquery, comparison, place);
   ExpressionPtr any = typing_.Operation(

@@ -131,7 +131,8 @@ Stream StageBuilder::FullJoin(Stream left, Stream right, const Expressions& cond
     for (const ExpressionPtr& column : *side) out.layout.push_back(column->number);
   }
   mirrored.layout = out.layout;
-  std::ranges::rotate(mirrored.layout, mirrored.layout.begin() + std::ssize(left_columns));
+  std::rotate(mirrored.layout.begin(), mirrored.layout.begin() + std::ssize(left_columns),
+              mirrored.layout.end());
   auto shuffle = [&](Stream side, const Expressions& keys, const Expressions& columns,
                      bool is_right) {
     return Shuffle(std::move(side),
