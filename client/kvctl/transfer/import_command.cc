@@ -166,6 +166,28 @@ int ImportRecords(Context& context, ImportArgs& args) {
 
 constexpr char kWithPrefix[] = "With --prefix";
 
+void AddCellOptions(CLI::App* command, ImportArgs* args) {
+  auto set_mark = [args](const std::string& mark) { args->load.cells.decimal_mark = mark[0]; };
+  command
+      ->add_option_function<std::string>(
+          "--decimal-mark", set_mark,
+          "Convert numbers such as 1.234,50 or 1,234.50, which have this mark")
+      ->check(CLI::IsMember({",", "."}))
+      ->group(kWithPrefix);
+  command
+      ->add_option("--null", args->load.cells.nulls,
+                   "A cell that means NULL, such as N/A; may be repeated")
+      ->type_name("TEXT")
+      ->allow_extra_args(false)
+      ->group(kWithPrefix);
+  command
+      ->add_option("--date-format", args->date_formats,
+                   "Convert dates and times of this format, such as %d.%m.%Y; may be repeated")
+      ->type_name("FORMAT")
+      ->allow_extra_args(false)
+      ->group(kWithPrefix);
+}
+
 void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   files::Hints& hints = args->hints;
   auto add = [&](const char* name, const char* help,
@@ -202,22 +224,9 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   add_choice("--quoted-nulls",
              R"(Whether a quoted cell can be NULL; with no, "" is the empty text)",
              &args->load.cells.quoted_nulls);
-  add("--decimal-mark", "Convert numbers such as 1.234,50 or 1,234.50, which have this mark",
-      [args](const std::string& mark) { args->load.cells.decimal_mark = mark[0]; })
-      ->check(CLI::IsMember({",", "."}));
+  AddCellOptions(command, args);
   for (CLI::Option* option :
-       {command
-            ->add_option("--null", args->load.cells.nulls,
-                         "A cell that means NULL, such as N/A; may be repeated")
-            ->type_name("TEXT")
-            ->allow_extra_args(false),
-        command
-            ->add_option(
-                "--date-format", args->date_formats,
-                "Convert dates and times of this format, such as %d.%m.%Y; may be repeated")
-            ->type_name("FORMAT")
-            ->allow_extra_args(false),
-        command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
+       {command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
             ->check(CLI::IsMember({"lf", "cr"})),
         command->add_option("--skip", hints.skip, "Number of lines to skip at the beginning"),
         command->add_flag("--ragged", hints.ragged,
