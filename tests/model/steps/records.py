@@ -50,7 +50,7 @@ def create_or_drop_index(world, field, unique):
 def find_records(world):
     listed = world.kvctl("collection", "list").out
     if world.data.indexes:
-        require_equal(PEOPLE in listed.split(), True, "a listed collection")
+        require_equal(PEOPLE.rstrip("/") in listed.split(), True, "a listed collection")
     for field in (index.removeprefix(PEOPLE) for index in world.data.indexes):
         require_equal(field in world.kvctl("collection", "show", PEOPLE).out, True, "a shown index")
         rows = world.kvctl("collection", "find", PEOPLE, field).out.splitlines()
