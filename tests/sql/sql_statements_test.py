@@ -149,6 +149,6 @@ class Statements(unittest.TestCase):
         self.assertNotIn("4999", self.ctl("job", "result", job, user="ann", code=DENIED))
 
     def test_a_refusal_marks_its_position(self):
-        error = self.ctl("sql", "SELECT shop\nFROM sales FULL JOIN numbers ON true", code=REFUSED)
-        self.assertIn("FULL JOIN is not supported", error)
+        error = self.ctl("sql", "SELECT shop\nFROM sales NATURAL JOIN numbers", code=REFUSED)
+        self.assertIn("NATURAL JOIN is not supported", error)
         self.assertIn("line 2", error)
