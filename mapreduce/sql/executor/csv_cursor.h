@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "mapreduce/sql/values/arena.h"
+#include "proto/foundation/encoding/byte_search.h"
 
 namespace kvd::sql {
 
@@ -26,9 +27,7 @@ class CsvCursor {
       field = TakeQuoted(arena);
       if (at_ != end_ && *at_ == '\r') ++at_;
     } else {
-      const char* at = at_;
-      while (at != end_ && *at != delimiter_ && *at != '\n') ++at;
-      at_ = at;
+      at_ = EndOfField();
       field = {begin, static_cast<size_t>(at_ - begin)};
     }
     has_field_ = at_ != end_ && *at_ == delimiter_;
@@ -72,9 +71,15 @@ class CsvCursor {
   size_t SkipRow(Arena& arena) {
     if (!has_field_) return 0;
     size_t fields = 1, specials = 0;
-    for (const char* at = at_; at != end_; ++at) {
+    const char* at = at_;
+    for (; HasWord(at); at += ByteWord::kBytes) {
+      const ByteWord word(at);
+      fields += ByteWord::Count(word.Equal(delimiter_));
+      specials |= word.Equal('"') | word.Equal('\n');
+    }
+    for (; at != end_; ++at) {
       fields += *at == delimiter_ ? 1 : 0;
-      specials += static_cast<size_t>(*at == '"') | static_cast<size_t>(*at == '\n');
+      specials |= static_cast<size_t>(*at == '"') | static_cast<size_t>(*at == '\n');
     }
     if (specials == 0) {
       at_ = end_;
@@ -92,6 +97,20 @@ class CsvCursor {
   }
 
  private:
+  bool HasWord(const char* at) const { return static_cast<size_t>(end_ - at) >= ByteWord::kBytes; }
+
+  // Of a field without quotes.
+  [[gnu::always_inline]] const char* EndOfField() const {
+    const char* at = at_;
+    for (; HasWord(at); at += ByteWord::kBytes) {
+      const ByteWord word(at);
+      if (uint64_t ends = word.Equal(delimiter_) | word.Equal('\n'))
+        return at + ByteWord::First(ends);
+    }
+    while (at != end_ && *at != delimiter_ && *at != '\n') ++at;
+    return at;
+  }
+
   [[gnu::noinline]] std::string_view TakeQuoted(Arena& arena) {
     const char* begin = ++at_;
     size_t doubled = 0;
