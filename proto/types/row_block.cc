@@ -57,6 +57,29 @@ size_t SharedKeyBytes(std::string_view a, std::string_view b) {
   return at;
 }
 
+// As Writer::Varint. Returns the end.
+char* PutVarint(uint64_t number, char* out) {
+  for (; number >= 0x80; number >>= 7) *out++ = static_cast<char>(number | 0x80);
+  *out++ = static_cast<char>(number);
+  return out;
+}
+
+// As Reader::Varint, with the common case inlined.
+[[gnu::always_inline]] inline uint64_t TakeVarint(Reader& reader) {
+  const std::string_view rest = reader.rest();
+  return !rest.empty() && static_cast<uint8_t>(rest[0]) < 0x80 ? reader.Byte() : reader.Varint();
+}
+
+// Consecutive keys mostly have the same length, and differ in their last bytes.
+[[gnu::always_inline]] inline void ReplaceKeySuffix(size_t shared, std::string_view rest,
+                                                    std::string* key) {
+  constexpr size_t kLoopBytesMax = 4;
+  if (key->size() != shared + rest.size()) key->resize(shared + rest.size());
+  char* out = key->data() + shared;
+  if (rest.size() > kLoopBytesMax) return void(std::memcpy(out, rest.data(), rest.size()));
+  for (char c : rest) *out++ = c;
+}
+
 // Whether the input inflates to exactly the size of `out`.
 bool InflateInto(std::string_view in, std::string* out) {
   auto state = std::make_unique_for_overwrite<inflate_state>();
@@ -71,16 +94,27 @@ bool InflateInto(std::string_view in, std::string* out) {
 }  // namespace
 
 void RowBlockBuilder::Add(const BlockRow& row) {
-  size_t shared = SharedKeyBytes(last_key_, row.key);
-  Writer w(&rows_);
-  w.Varint(shared);
-  w.Bytes(row.key.substr(shared));
-  last_key_.resize(shared);
-  last_key_.append(row.key.substr(shared));
-  if (row.deletes) return w.Varint(uint64_t{kDeleteRow});
-  w.Varint(row.value.size() << kRowKindBits | (row.expires_at_ms != 0 ? kExpiringRow : kValueRow));
-  if (row.expires_at_ms != 0) w.Varint(row.expires_at_ms);
-  w.Raw(row.value);
+  const size_t shared = SharedKeyBytes(last_key_, row.key);
+  const std::string_view rest(row.key.data() + shared, row.key.size() - shared);
+  ReplaceKeySuffix(shared, rest, &last_key_);
+  // One append for the fields before the value is much faster than one for each.
+  constexpr size_t kShortRestBytes = 32, kVarintBytesMax = 10;
+  char head[kShortRestBytes + 4 * kVarintBytesMax];
+  char* at = PutVarint(rest.size(), PutVarint(shared, head));
+  if (rest.size() <= kShortRestBytes) {
+    for (char c : rest) *at++ = c;
+  } else {
+    rows_.append(head, static_cast<size_t>(at - head)).append(rest);
+    at = head;
+  }
+  const bool expires = !row.deletes && row.expires_at_ms != 0;
+  at = PutVarint(row.deletes
+                     ? uint64_t{kDeleteRow}
+                     : row.value.size() << kRowKindBits | (expires ? kExpiringRow : kValueRow),
+                 at);
+  if (expires) at = PutVarint(row.expires_at_ms, at);
+  rows_.append(head, static_cast<size_t>(at - head));
+  if (!row.deletes) rows_.append(row.value);
 }
 
 std::string RowBlockBuilder::Finish(bool may_compress) {
@@ -127,14 +161,14 @@ void RowBlockReader::Rewind() {
   key_.clear();
 }
 
-bool RowBlockReader::Next() {
+[[gnu::flatten]] bool RowBlockReader::Next() {
   if (offset_ == rows_.size()) return false;
   if (offset_ > kRowBlockBytesMax)
     return Fail(absl::StrCat("a row starts at byte ", offset_, ", limit ", kRowBlockBytesMax));
-  Reader r(std::string_view(rows_).substr(offset_));
-  uint64_t shared = r.Varint();
-  std::string_view rest = r.Bytes();
-  uint64_t tag = r.Varint();
+  Reader r({rows_.data() + offset_, rows_.size() - offset_});
+  uint64_t shared = TakeVarint(r);
+  std::string_view rest = r.Raw(TakeVarint(r));
+  uint64_t tag = TakeVarint(r);
   uint64_t kind = tag & ((1 << kRowKindBits) - 1);
   uint64_t value_bytes = tag >> kRowKindBits;
   row_.deletes = kind == kDeleteRow;
@@ -143,12 +177,14 @@ bool RowBlockReader::Next() {
       (row_.deletes && value_bytes != 0) || (kind == kExpiringRow && row_.expires_at_ms == 0)) {
     return Fail("a row is malformed");
   }
-  if (rest <= std::string_view(key_).substr(shared))
+  const std::string_view replaced(key_.data() + shared, key_.size() - shared);
+  const bool rises_at_once = !rest.empty() && !replaced.empty() &&
+                             static_cast<uint8_t>(rest[0]) > static_cast<uint8_t>(replaced[0]);
+  if (!rises_at_once && rest <= replaced)
     return Fail("a key is empty, or not above the previous key");
-  key_.resize(shared);
-  key_.append(rest);
+  ReplaceKeySuffix(shared, rest, &key_);
   row_.key = key_;
-  row_.value = r.rest().substr(0, value_bytes);
+  row_.value = {r.rest().data(), value_bytes};
   offset_ = rows_.size() - r.rest().size() + value_bytes;
   return true;
 }

@@ -55,8 +55,13 @@ absl::Status ImportChange::Add(const BulkRow& row) {
     }
   }
   Span& span = spans_[region];
-  if (span.first.empty() || key < span.first) span.first = key;
-  if (key > span.last) span.last = key;
+  if (key > span.last) {
+    span.last.clear();
+    span.last.append(key);
+    if (span.first.empty()) span.first = key;
+  } else if (key < span.first) {
+    span.first = key;
+  }
   return absl::OkStatus();
 }
 

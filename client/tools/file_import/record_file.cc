@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/tools/file_import/json.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/encoding/byte_search.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 
@@ -61,6 +62,12 @@ absl::Status CheckRenamedColumns(const Hints& hints, Shape* shape) {
       problem +
       ": leave out --columns, and add the file to a table of another order with a --prefix below "
       "the table's, such as TABLE/2/; if the header is wrong, drop it with --header no --skip 1");
+}
+
+// Faster than assign, which must allow for overlapping texts.
+void SetCell(const char* text, size_t bytes, std::string* cell) {
+  cell->clear();
+  cell->append(text, bytes);
 }
 
 }  // namespace
@@ -155,22 +162,27 @@ bool RecordFile::SplitPlainRow(std::string_view line, FileRecord* record) const 
   if (shape_.dialect.trims || line.empty() || shape_.columns.empty()) return false;
   cells.resize(shape_.columns.size());
   const char delimiter = shape_.dialect.delimiter;
-  size_t cell = 0;
-  size_t start = 0;
-  unsigned bits = 0;
-  for (size_t at = 0; at < line.size(); ++at) {
-    char c = line[at];
-    bits |= static_cast<unsigned char>(c);
-    if (c == '"' || c == '\r' || c == '\n') return false;
-    if (c != delimiter) continue;
-    if (cell + 1 == cells.size()) return false;
-    cells[cell].clear();
-    cells[cell++].append(line.data() + start, at - start);
-    start = at + 1;
+  size_t cell = 0, start = 0;
+  uint64_t non_ascii = 0;
+  for (size_t at = 0; at < line.size(); at += ByteWord::kBytes) {
+    // The last word overlaps the one before it, or is padded.
+    const size_t left = line.size() - at, bytes = std::min(left, ByteWord::kBytes);
+    char padded[ByteWord::kBytes] = {};
+    const bool is_short = line.size() < ByteWord::kBytes;
+    if (is_short) line.copy(padded, bytes);
+    const size_t overlap = is_short ? 0 : ByteWord::kBytes - bytes;
+    const ByteWord word(is_short ? padded : line.data() + at - overlap);
+    if ((word.Equal('"') | word.Equal('\r') | word.Equal('\n')) != 0) return false;
+    non_ascii |= word.NonAscii();
+    for (uint64_t ends = word.Equal(delimiter) >> 8 * overlap; ends != 0; ends &= ends - 1) {
+      const size_t end = at + ByteWord::First(ends);
+      if (cell + 1 == cells.size() || end >= line.size()) return false;
+      SetCell(line.data() + start, end - start, &cells[cell++]);
+      start = end + 1;
+    }
   }
-  if (cell + 1 != cells.size() || (bits >= 0x80 && !IsUtf8(line))) return false;
-  cells[cell].clear();
-  cells[cell].append(line.substr(start));
+  if (cell + 1 != cells.size() || (non_ascii != 0 && !IsUtf8(line))) return false;
+  SetCell(line.data() + start, line.size() - start, &cells[cell]);
   record->plain = line;
   return true;
 }
