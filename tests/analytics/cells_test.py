@@ -73,6 +73,25 @@ class Cells(unittest.TestCase):
     def test_amounts_are_reported(self):
         self.assertIn('amounts such as "$9.50"', self.load("money", "id,v\n1,$9.50\n2,$10\n"))
 
+    def test_the_day_numbers_of_a_spreadsheet_are_reported(self):
+        text = "id,orderDate,salary\n1,45322,45000\n2,,46000\n3,45323.5,47000\n"
+        self.assertEqual(re.findall(r'column "(\w+)" reads "45', self.load("serial", text)),
+                         ["orderDate"])
+        self.assertNotIn("warning", self.load("serial2", text, "--type", "orderDate=numeric"))
+        self.assertNotIn("warning", self.load("serial3", "day,time\n45322,45322\n7,60000\n"))
+
+    def test_an_option_without_effect_is_reported(self):
+        self.assertIn('but the earlier cell "0.125" does not',
+                      self.load("blocked", "id;v\n1;0.125\n2;1,5\n", "--decimal-mark", ","))
+        self.assertIn("but the table stores it as text",
+                      self.load("blocked", "id;v\n3;2,5\n", "--decimal-mark", ",", name="more"))
+
+    def test_a_further_field_of_a_key_and_value_is_reported(self):
+        words = [*map(str, self.cluster.kvctl()), "import", "-", "--prefix", "pairs/"]
+        lines = '{"key":"a","value":"x"}\n{"key":"b","value":"y","unit":"g"}\n'
+        done = subprocess.run(words, input=lines, capture_output=True, text=True, check=True)
+        self.assertIn("-:2: the field unit is not stored", done.stderr)
+
     def test_a_clean_file_has_no_warning(self):
         self.assertNotIn("warning", self.load("clean", CLEAN))
         self.assertNotIn("warning", self.load("points", "a;b\n1.200;0.5\n"))
@@ -87,6 +106,8 @@ class Cells(unittest.TestCase):
         self.assertEqual(self.row(counts), "2,1,2")
         self.assertEqual(self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "csv"),
                          'id,url,code\n1,"",\n2,,NA\n3,a,""\n')
+        self.assertIn('"url": "", "code": null',
+                      self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "jsonl"))
 
     def test_a_marker_in_the_only_column_is_null(self):
         self.load("single", "v\na\nN/A\n", "--null", "N/A")
@@ -110,6 +131,7 @@ class Cells(unittest.TestCase):
         for flags, message in {("--date-format", "DD.MM.YYYY"): "needs a year, a month and a day",
                                ("--date-format", "%d.%m.%Y %Z"): 'has the field "%Z"',
                                ("--date-format", "%d.%m.%Y%"): 'has the field "%"',
+                               ("--date-format", "%d.%m.%Y %H:%m"): "repeats the field %m",
                                ("--decimal-mark", "comma"): "--decimal-mark"}.items():
             self.assertIn(message, self.load("refused", GERMAN, *flags, code=2))
         self.assertIn("apply only to CSV", self.cluster.ctl(

@@ -24,8 +24,10 @@ std::string TableText::Row(std::vector<std::string> cells, const std::vector<siz
   for (size_t i = 0; i < cells.size(); ++i) {
     std::string& cell = cells[i];
     if (format == RowFormat::kText) cell = Escape(cell);
-    if (format == RowFormat::kJson)
-      cell = absl::StrCat(JsonText(columns[i]), ": ", cell.empty() ? "null" : JsonText(cell));
+    if (format == RowFormat::kJson) {
+      const bool null = cell.empty() && !std::ranges::binary_search(texts, i);
+      cell = absl::StrCat(JsonText(columns[i]), ": ", null ? "null" : JsonText(cell));
+    }
     if (format != RowFormat::kCsv || !guards || !IsFormula(cell)) continue;
     cell.insert(0, "'");
     ++guarded;
@@ -53,10 +55,12 @@ absl::StatusOr<std::string> TableText::Rows(std::string_view value) {
     rest.remove_prefix(line.size());
     CsvParser::Row row = parser.Feed(line);
     if (row == CsvParser::Row::kOpen && !rest.empty()) continue;
-    if (row != CsvParser::Row::kWhole || parser.fields().size() != columns.size())
+    if (row != CsvParser::Row::kWhole || parser.fields().size() > columns.size())
       return absl::FailedPreconditionError(absl::StrCat(
           "the value ", Printable(value), " is not a row of ", columns.size(), " columns"));
     std::vector<std::string> cells = std::exchange(parser.fields(), {});
+    // Columns may have been added since the row was written.
+    cells.resize(columns.size());
     std::vector<size_t> texts = parser.quoted();
     if (!places.empty()) {
       std::vector<std::string> stored = cells;

@@ -3,6 +3,7 @@
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/util/json_util.h>
 
+#include <algorithm>
 #include <string_view>
 
 #include "absl/strings/escaping.h"
@@ -62,6 +63,12 @@ absl::StatusOr<TransferRecord> ParseJson(const std::string& line) {
     return absl::InvalidArgumentError("not a JSON object with key and value" + why);
   }
   TransferRecord record{*std::move(key), *std::move(value)};
+  for (const auto& [name, unused] : object->fields()) {
+    constexpr std::string_view kKnown[] = {"key",          "key_base64", "value",
+                                           "value_base64", "expires_at", "export"};
+    if (std::ranges::count(kKnown, name) == 0)
+      record.ignored_field = std::max(record.ignored_field, name);
+  }
   auto expiry = object->fields().find("expires_at");
   if (expiry == object->fields().end()) return record;
   auto moment = ParseMoment(expiry->second.string_value());

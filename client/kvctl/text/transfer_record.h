@@ -23,7 +23,8 @@ enum class RecordFormat { kJson, kRaw };
 struct TransferRecord {
   std::string key;
   std::string value;
-  uint64_t expires_ms = 0;  // milliseconds since the Unix epoch; 0: never
+  uint64_t expires_ms = 0;         // milliseconds since the Unix epoch; 0: never
+  std::string ignored_field = {};  // of a parsed JSON line; empty: it has only the fields above
 };
 
 // The values of a table's keys (proto/types/table_descriptor.h).

@@ -4,9 +4,12 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <iostream>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/atomic_import.h"
 #include "client/kvctl/transfer/import_interrupt.h"
 #include "client/kvctl/transfer/importer.h"
@@ -115,6 +118,7 @@ class FileImport {
         return absl::InvalidArgumentError(
             absl::StrCat(args_.file, ":", line_ + 1, ": ", std::string(record.status().message())));
       }
+      WarnOfIgnoredField(*record);
       record->key.insert(0, args_.prefix);
       if (IsTransferredDescriptor(record->key)) {
         ++descriptors_;
@@ -130,6 +134,13 @@ class FileImport {
     read_error_ = true;
     return absl::UnavailableError(absl::StrCat(from_input_ ? "standard input" : args_.file,
                                                " cannot be read: ", in->status().message()));
+  }
+
+  void WarnOfIgnoredField(const TransferRecord& record) {
+    if (record.ignored_field.empty() || std::exchange(warned_of_field_, true)) return;
+    std::cerr << "kvctl: warning: " << Escape(args_.file) << ":" << line_ + 1 << ": the field "
+              << Escape(record.ignored_field)
+              << " is not stored; --format jsonl stores whole lines\n";
   }
 
   // The first record of an export lists the descriptors of its rows.
@@ -239,6 +250,7 @@ class FileImport {
   uint64_t expired_ = 0;
   uint64_t blank_ = 0;  // lines
   bool read_error_ = false;
+  bool warned_of_field_ = false;
 };
 
 }  // namespace

@@ -24,6 +24,8 @@ CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& 
                      : time && !rules_.time_formats.empty() ? Reading::kTimes
                                                             : Reading::kUnchanged;
     column.declared = type->declared;
+    if (type->type == "text" && !type->declared)
+      column.obstacle = "the table stores it as text; drop the table, and import its files again";
   }
 }
 
@@ -39,6 +41,8 @@ bool CellConversion::Convert(std::vector<std::string>* cells, const std::vector<
       changed = true;
     } else if (columns_[at].reading != Reading::kUnchanged) {
       changed |= ConvertCell(&columns_[at], &cell, fault);
+    } else if (!columns_[at].obstacle.empty()) {
+      ExamineUnchanged(&columns_[at], cell);
     }
   }
   return changed;
@@ -49,6 +53,15 @@ std::optional<std::string> CellConversion::StandardTime(const std::string& cell)
     if (std::optional<std::string> time = format.Standard(cell)) return time;
   }
   return std::nullopt;
+}
+
+void CellConversion::ExamineUnchanged(Column* column, const std::string& cell) const {
+  constexpr int kExaminedMax = 100;
+  if (!column->missed.empty() || column->examined == kExaminedMax) return;
+  ++column->examined;
+  std::optional<std::string> standard = StandardTime(cell);
+  if (!standard && rules_.decimal_mark) standard = StandardNumber(cell, *rules_.decimal_mark);
+  if (standard && *standard != cell) column->missed = cell;
 }
 
 bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string* fault) const {
@@ -76,6 +89,8 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   if (numbers ? unmarked : iso || (column->reading == Reading::kOpen && unmarked)) return false;
   if (column->reading == Reading::kOpen) {
     column->reading = Reading::kUnchanged;
+    column->obstacle = absl::StrCat("the earlier cell ", Printable(*cell),
+                                    " does not; correct that cell, or name it with --null");
     return false;
   }
   *fault = absl::StrCat("column ", Printable(column->name), " has ", numbers ? "numbers" : "dates",
@@ -92,6 +107,10 @@ std::vector<std::string> CellConversion::Notes() const {
     if (!column.example.empty())
       notes.push_back(
           absl::StrCat("column ", Printable(column.name), " is converted: ", column.example));
+    if (column.missed.empty()) continue;
+    notes.push_back(absl::StrCat("warning: column ", Printable(column.name),
+                                 " is not converted: ", Printable(column.missed),
+                                 " fits the option, but ", column.obstacle));
   }
   return notes;
 }

@@ -36,7 +36,7 @@ class CellConversion {
   // `quoted`: see CsvParser. Returns whether a cell has changed. Sets `*fault` to reject the row.
   bool Convert(std::vector<std::string>* cells, const std::vector<size_t>& quoted,
                std::string* fault);
-  // Lines for the user that name the converted columns.
+  // Lines for the user that name the converted columns, and those that could not be converted.
   std::vector<std::string> Notes() const;
 
  private:
@@ -45,10 +45,14 @@ class CellConversion {
     std::string name;
     Reading reading = Reading::kOpen;
     bool declared = false;
-    std::string example;  // the first conversion; empty: there was none
+    std::string example;   // the first conversion; empty: there was none
+    std::string obstacle;  // why the column is kUnchanged; empty: the user has chosen that
+    std::string missed;    // a cell that the obstacle has kept from its conversion
+    int examined = 0;      // cells, in the search for `missed`
   };
 
   std::optional<std::string> StandardTime(const std::string& cell) const;
+  void ExamineUnchanged(Column* column, const std::string& cell) const;
   bool ConvertCell(Column* column, std::string* cell, std::string* fault) const;
 
   const CellRules rules_;

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "client/tools/types/local_forms.h"
 #include "proto/foundation/encoding/bytes.h"
 
@@ -44,6 +47,20 @@ bool IsAmount(std::string_view cell) {
   return marked && (StandardNumber(cell, '.') || StandardNumber(cell, ','));
 }
 
+// Such as order_date, createdAt or "Due date".
+bool NamesTime(std::string_view name) {
+  std::string words;
+  for (size_t at = 0; at < name.size(); ++at) {
+    if (at > 0 && absl::ascii_isupper(name[at]) && absl::ascii_islower(name[at - 1])) words += ' ';
+    words += absl::ascii_isalpha(name[at]) ? absl::ascii_tolower(name[at]) : ' ';
+  }
+  constexpr std::string_view kWords[] = {"date", "day",   "time",    "datetime", "timestamp",
+                                         "at",   "when",  "created", "updated",  "modified",
+                                         "due",  "datum", "fecha"};
+  const std::vector<std::string> found = absl::StrSplit(words, ' ');
+  return std::ranges::find_first_of(found, kWords) != found.end();
+}
+
 const std::vector<TimeFormat>& CommonTimeFormats() {
   static const auto& formats = *new std::vector<TimeFormat>([] {
     std::vector<TimeFormat> all;
@@ -60,6 +77,18 @@ const std::vector<TimeFormat>& CommonTimeFormats() {
 }
 
 }  // namespace
+
+ColumnDoubts::ColumnDoubts(std::string name, Known known)
+    : name_(std::move(name)),
+      known_(known),
+      may_be_serial_(known == Known::kNothing && NamesTime(name_)) {}
+
+void ColumnDoubts::AddSerial(std::string_view cell, const RowPlace& place) {
+  constexpr double kYear1990 = 32'874, kYear2050 = 54'789;
+  double days = 0;
+  may_be_serial_ = absl::SimpleAtod(ToAbsl(cell), &days) && days >= kYear1990 && days < kYear2050;
+  serials_.Add(cell, place);
+}
 
 void ColumnDoubts::Finding::Add(std::string_view cell, const RowPlace& place) {
   if (count++ == 0)
@@ -173,6 +202,11 @@ std::vector<std::string> ColumnDoubts::Warnings(bool commas_likely) const {
   if (!is_text && known_ == Known::kNothing && !has_decimal_point_ && codes_.count > 0) {
     warn(absl::StrCat("reads ", codes_.first, " as a number with an exponent: import with --type ",
                       Printable(name_ + "=text"), " if it is a code"));
+  }
+  if (may_be_serial_ && serials_.count > 0) {
+    warn(absl::StrCat("reads ", serials_.first, " as a number: if it is a spreadsheet's date, ",
+                      "format the column as dates and save the file again, or else import with ",
+                      "--type ", Printable(name_ + "=numeric")));
   }
   if (quoted_empty_.count > 0 && (is_text || (typed == 0 && known_ == Known::kNothing))) {
     warn(absl::StrCat("reads ", quoted_empty_.first,

@@ -24,12 +24,13 @@ class ColumnDoubts {
   // The type that a declaration or the table's rows already give to the column.
   enum class Known { kNothing, kText, kOther };
 
-  ColumnDoubts(std::string name, Known known) : name_(std::move(name)), known_(known) {}
+  ColumnDoubts(std::string name, Known known);
 
   void Add(std::string_view cell, const RowPlace& place) {
     if (texts_ > kTextsMax) return;
     const CellKind kind = ClassifyCell(cell);
     ++kinds_[static_cast<size_t>(kind)];
+    if (may_be_serial_ && kind != CellKind::kNull) AddSerial(cell, place);
     if (kind == CellKind::kText) {
       AddText(cell, place);
     } else if (kind == CellKind::kDecimal && !has_decimal_point_) {
@@ -59,6 +60,7 @@ class ColumnDoubts {
 
   void AddText(std::string_view cell, const RowPlace& place);
   void AddDecimal(std::string_view cell, const RowPlace& place);
+  void AddSerial(std::string_view cell, const RowPlace& place);
   bool AddTime(std::string_view cell, const RowPlace& place);
   uint64_t Count(CellKind kind) const { return kinds_[static_cast<size_t>(kind)]; }
   // Whether nearly all text cells, other than null markers, have the form.
@@ -82,6 +84,8 @@ class ColumnDoubts {
   Finding thousands_;                // such as 1.200
   Finding codes_;                    // such as 12E3
   Finding quoted_empty_;
+  Finding serials_;  // a spreadsheet's numbers of days, such as 45322
+  bool may_be_serial_;
   bool has_decimal_point_ = false;
 };
 

@@ -73,6 +73,13 @@ absl::StatusOr<TimeFormat> TimeFormat::Parse(const std::string& text) {
     format.input_ += field == 'Y' ? "E4" : field == 'S' ? "E*" : field == 'z' ? "E" : "";
     format.input_ += field;
   }
+  for (const char* same : {"Yy", "mbB", "de", "HI", "M", "S"}) {
+    const size_t first = fields.find_first_of(same);
+    if (first == fields.find_last_of(same)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(Printable(text), " repeats the field %",
+                                                   fields.substr(first, 1),
+                                                   "; %m is the month, and %M the minute"));
+  }
   auto has = [&](const char* any) { return fields.find_first_of(any) != fields.npos; };
   if (!has("Yy") || !has("mbB") || !has("de") || has("I") != has("p") ||
       (has("MSz") && !has("HI"))) {
