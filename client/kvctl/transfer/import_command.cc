@@ -1,4 +1,6 @@
 // import: its options, and which way each file takes.
+#include <filesystem>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -25,6 +27,7 @@ struct ImportArgs {
   PairImport pairs;
   files::Hints hints;
   files::LoadOptions load;
+  bool add_columns = false;
   bool dry_run = false;
   files::Omissions omissions;  // of the files that were read
 };
@@ -106,6 +109,23 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
   return absl::OkStatus();
 }
 
+// The columns of all CSV files after the first. A pipe cannot be read twice, and an unreadable file
+// is reported when it is loaded.
+std::vector<std::string> LaterColumns(const std::vector<files::NamedPath>& paths,
+                                      const files::Hints& hints) {
+  std::vector<std::string> columns;
+  for (size_t i = 1; i < paths.size(); ++i) {
+    std::error_code ignored;
+    if (!std::filesystem::is_regular_file(paths[i].path, ignored)) continue;
+    auto bytes = files::OpenBytes(paths[i].path);
+    if (!bytes.ok()) continue;
+    auto file = files::RecordFile::Open(paths[i].name, *std::move(bytes), hints);
+    if (file.ok() && file->shape().kind == files::Shape::Kind::kTable)
+      columns = tables::UniteColumns(columns, file->shape().columns);
+  }
+  return columns;
+}
+
 // Gives the exit code.
 int ImportRecords(Context& context, ImportArgs& args) {
   args.load.types = OrFail(tables::ParseDeclarations(args.types));
@@ -117,6 +137,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     args.load.cells.time_formats.push_back(*std::move(format));
   }
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+  if (args.add_columns) args.load.added_columns = LaterColumns(paths, args.hints);
   std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
   if (args.dry_run && !atomic)
     throw Failure{absl::InvalidArgumentError("--dry-run is possible only for an atomic import")};
@@ -172,7 +193,17 @@ void AddCellOptions(CLI::App* command, ImportArgs* args) {
       ->add_option_function<std::string>(
           "--decimal-mark", set_mark,
           "Convert numbers such as 1.234,50 or 1,234.50, which have this mark")
-      ->check(CLI::IsMember({",", "."}))
+      ->check(CLI::Validator(
+          [](const std::string& mark) {
+            return mark == "," || mark == "."
+                       ? ""
+                       : "it is " + mark + ", but must be a comma or a point";
+          },
+          "{,|.}"))
+      ->group(kWithPrefix);
+  command
+      ->add_flag("--add-columns", args->add_columns,
+                 "Match CSV columns by name, and add those that the table lacks")
       ->group(kWithPrefix);
   command
       ->add_option("--null", args->load.cells.nulls,

@@ -110,6 +110,24 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
       ", which --key may have created: delete the prefix first, or omit --replace to keep them"));
 }
 
+absl::Status Loader::Align(const NamedPath& source, Shape* shape) {
+  alignment_.reset();
+  if (!options_.added_columns || shape->kind != Shape::Kind::kTable || shape->columns.empty())
+    return absl::OkStatus();
+  if (columns_.empty()) {
+    auto all = table_.AddColumns(tables::UniteColumns(shape->columns, *options_.added_columns));
+    if (!all.ok()) return all.status();
+    columns_ = *std::move(all);
+  }
+  alignment_.emplace(shape->columns, columns_);
+  shape->columns = alignment_->columns();
+  if (std::vector<std::string> missing = alignment_->Missing(); !missing.empty()) {
+    options_.note(absl::StrCat(source.path, ": the file lacks the columns ",
+                               Printable(JoinCsv(missing), 300), ", which are NULL in its rows"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (shape.kind != Shape::Kind::kTable && !options_.cells.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -188,16 +206,23 @@ absl::Status Loader::Finish(absl::Status status) {
                    " records of the files before it are stored, and no later file is imported")};
 }
 
+void Loader::MakeNumberedKey(const std::string& name, uint64_t number) {
+  // Mostly only the last digit differs from the previous key.
+  if (!key_.empty() && number == key_number_ + 1 && key_.back() != '9') {
+    ++key_.back();
+  } else {
+    key_.assign(options_.prefix).append(name).push_back('/');
+    absl::StrAppend(&key_, absl::Dec(number, absl::kZeroPad10));
+  }
+  key_number_ = number;
+}
+
 void Loader::MakeKey(const std::string& name, const Shape& shape, FileRecord* record) {
+  if (shape.kind != Shape::Kind::kValue && options_.key.empty())
+    return MakeNumberedKey(name, record->number);
   key_ = options_.prefix;
-  if (shape.kind == Shape::Kind::kValue || options_.key.empty()) {
+  if (shape.kind == Shape::Kind::kValue) {
     key_ += name;
-    if (shape.kind == Shape::Kind::kValue) return;
-    constexpr size_t kDigits = 10;
-    absl::AlphaNum number(record->number);
-    key_ += '/';
-    key_.append(kDigits - std::min(kDigits, number.size()), '0');
-    key_.append(number.data(), number.size());
     return;
   }
   bool is_table = shape.kind == Shape::Kind::kTable;
@@ -219,8 +244,7 @@ void Loader::MakeKey(const std::string& name, const Shape& shape, FileRecord* re
 }
 
 std::string_view Loader::MakeRow(const std::string& name, const Shape& shape, FileRecord* record) {
-  key_.clear();
-  if (record->fault.empty()) MakeKey(name, shape, record);
+  record->fault.empty() ? MakeKey(name, shape, record) : key_.clear();
   std::string_view value = record->text;
   absl::StatusOr<char> delimiter = table_.DelimiterAt(key_);
   if (!delimiter.ok()) {
@@ -264,13 +288,19 @@ absl::Status Loader::Flush() {
 
 absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
   const std::string &path = source.path, &name = source.name;
-  const Shape& shape = file->shape();
   FileRecord record;
   bool more = file->Next(&record);
-  absl::Status status =
-      more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
+  Shape shape = file->shape();
+  key_.clear();
+  absl::Status status = Align(source, &shape);
+  if (status.ok())
+    status = more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
   if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
   for (; more; more = status.ok() && file->Next(&record)) {
+    if (alignment_ && record.fault.empty()) {
+      alignment_->Apply(&record.cells, &record.quoted);
+      record.plain = {};
+    }
     if (cells_ && record.fault.empty() &&
         cells_->Read(&record.cells, &record.quoted, {path, record.line}, &record.fault))
       record.plain = {};

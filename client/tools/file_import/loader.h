@@ -11,6 +11,7 @@
 #include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_import.h"
 #include "client/tools/types/cell_reading.h"
+#include "client/tools/types/column_alignment.h"
 
 namespace kvd::files {
 
@@ -21,6 +22,9 @@ struct LoadOptions {
   uint64_t bad_records = 100;     // the load ends at one more
   std::vector<ColumnType> types;  // declared for the table
   tables::CellRules cells;
+  // If set, CSV files are matched with the table by column name. The table gains the columns of
+  // this list and of the first file, so the list must have those of all later files.
+  std::optional<std::vector<std::string>> added_columns;
   std::function<void(const std::string&)> note;  // a line for the user
   std::function<void(uint64_t records, uint64_t bytes)> progress;
 };
@@ -60,6 +64,8 @@ class Loader {
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
+  // Gives `shape` the table's columns, and sets alignment_.
+  absl::Status Align(const NamedPath& source, Shape* shape);
   absl::Status Prepare(const NamedPath& source, const Shape& shape);
   // FAILED_PRECONDITION if an earlier import seems to have stored the file under another name.
   absl::Status CheckOtherNames(const NamedPath& source, const Shape& shape);
@@ -69,6 +75,7 @@ class Loader {
   absl::StatusOr<std::optional<KeyRange>> ReplacedBy(const std::string& name, const Shape& shape);
   // Sets key_, or the record's fault if it has no key.
   void MakeKey(const std::string& name, const Shape& shape, FileRecord* record);
+  void MakeNumberedKey(const std::string& name, uint64_t number);
   // Sets key_ and returns the value to store, or sets the record's fault.
   std::string_view MakeRow(const std::string& name, const Shape& shape, FileRecord* record);
   absl::Status Put(const std::string& key, std::string_view value);
@@ -79,12 +86,15 @@ class Loader {
   backup::BatchWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
-  std::optional<tables::CellReading> cells_;  // from the first file, if it is a table
-  bool begun_ = false;                        // a file has been prepared
+  std::optional<tables::CellReading> cells_;          // from the first file, if it is a table
+  std::vector<std::string> columns_;                  // of the table, with added_columns
+  std::optional<tables::ColumnAlignment> alignment_;  // of the current file
+  bool begun_ = false;                                // a file has been prepared
   bool loading_ = false;             // the last file that was prepared is not loaded to its end
   bool changed_ = false;             // that file may have written or deleted rows
   std::vector<size_t> key_columns_;  // positions in the current file
   std::string key_;                  // of the current record
+  uint64_t key_number_ = 0;          // of the record, if key_ has it
   uint64_t replaced_keys_ = 0;
   SeenKeys seen_;
   std::set<const char*> doubts_;              // that the user was told of

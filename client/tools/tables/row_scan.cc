@@ -12,10 +12,12 @@ void RowScan::Add(const std::string& key, const std::string& value) {
   } else if (parser_.Feed(value) != CsvParser::Row::kWhole) {
     parser_ = CsvParser({layout_.delimiter});
     return malformed_.Add(key, "the value is not a valid row of CSV");
-  } else if (parser_.fields().size() != layout_.columns.size()) {
+  } else if (parser_.fields().size() > layout_.columns.size()) {
     return malformed_.Add(key, absl::StrCat("the row has ", parser_.fields().size(),
                                             " fields, the table has ", layout_.columns.size()));
   } else {
+    // Columns may have been added since the row was written.
+    parser_.fields().resize(layout_.columns.size());
     row.cells = parser_.fields();
   }
   std::string fault;

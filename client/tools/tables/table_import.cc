@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/tools/types/column_alignment.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
 
@@ -21,6 +22,8 @@ absl::Status OtherLayoutError(const TableLayout& layout, const std::string& pref
                                " then reads both, and matches their columns by name")
                 : "use another --prefix or delete this one; --format sets the file's format, and "
                   "--columns renames its columns by position";
+  if (layout.format == "csv" && present.format == "csv")
+    remedy += "; --add-columns matches the columns by name, and adds new ones to the table";
   return absl::InvalidArgumentError(absl::StrCat("it is ", Describe(layout), ", but ",
                                                  Printable(prefix), " holds ", Describe(present),
                                                  ": ", remedy));
@@ -54,6 +57,26 @@ absl::StatusOr<bool> TableImport::HasOtherKeys(const KeyRange& range,
   return false;
 }
 
+absl::StatusOr<std::vector<std::string>> TableImport::AddColumns(
+    const std::vector<std::string>& wanted) {
+  auto table = ReadDescriptor(client_, prefix_);
+  if (!table.ok()) return table.status();
+  if (!*table || (*table)->layout.format != "csv") return wanted;
+  const TableLayout before = (*table)->layout;
+  TableLayout layout = before;
+  layout.columns = UniteColumns(before.columns, wanted);
+  if (layout == before) return layout.columns;
+  absl::Status status = Update(prefix_, [&](std::optional<TableDescriptor> now) {
+    extended_.reset();
+    if (now && now->layout == before) extended_ = WithColumns(*now, layout);
+    return extended_ ? extended_ : now;
+  });
+  if (!status.ok()) return status;
+  if (extended_) return layout.columns;
+  return absl::AbortedError(
+      absl::StrCat("another writer has changed the table ", Printable(prefix_), " meanwhile"));
+}
+
 absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& layout,
                                     const std::optional<KeyRange>& replaced) {
   std::string operation = ImportOperation(name);
@@ -80,6 +103,7 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
   auto catalog = ReadCatalog(client_, PrefixRange(prefix_));
   if (!catalog.ok()) return catalog.status();
   catalog_ = *std::move(catalog);
+  if (extended_) catalog_[prefix_] = *extended_;
   auto keeps_rows = KeepsRows(replaced);
   if (!keeps_rows.ok()) return keeps_rows.status();
   const auto* table = FindTable(catalog_, prefix_);

@@ -27,6 +27,9 @@ class TableImport {
         prefix_(std::move(prefix)),
         declarations_(std::move(declarations)) {}
 
+  // Extends the table at the prefix, if there is one, by the `wanted` columns that it lacks, and
+  // returns all columns. Names match in any case. Call it before the first file.
+  absl::StatusOr<std::vector<std::string>> AddColumns(const std::vector<std::string>& wanted);
   // Prepares for the rows of the file `name`, which take the place of the keys of `replaced`.
   // INVALID_ARGUMENT, before any change, if the rows that remain have another layout. Requires, if
   // marked(): all rows of the previous file are stored.
@@ -83,6 +86,7 @@ class TableImport {
   TableLayout layout_;     // empty before the first file
   TableCatalog catalog_;   // as read before the first file, without the removed tables
   std::string operation_;  // named after the current file
+  std::optional<TableDescriptor> extended_;  // by AddColumns
   bool marked_ = false;
   bool marked_before_ = false;  // an earlier import has left the mark of the current file
 };

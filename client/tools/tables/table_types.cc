@@ -8,6 +8,19 @@
 
 namespace kvd::tables {
 
+bool AddsColumns(const TableLayout& layout, const TableLayout& earlier) {
+  return layout.format == "csv" && earlier.format == "csv" &&
+         layout.columns.size() > earlier.columns.size() &&
+         std::equal(earlier.columns.begin(), earlier.columns.end(), layout.columns.begin());
+}
+
+TableDescriptor WithColumns(TableDescriptor table, const TableLayout& layout) {
+  for (size_t at = table.types.size(); at != 0 && at < layout.columns.size(); ++at)
+    table.types.push_back({.name = layout.columns[at], .type = "text", .empty = true});
+  table.layout.columns = layout.columns;
+  return table;
+}
+
 absl::StatusOr<std::vector<ColumnType>> TableTypes::InitialTypes() const {
   if (!options_.keeps_rows) return inference_.types();
   return inference_.TypesWith(options_.table.types);
@@ -31,6 +44,8 @@ absl::StatusOr<std::vector<ColumnType>> TableTypes::Derive(
   keeps_rows_ = *keeps;
   bool same = stored && HasSameColumns(stored->layout, options_.table.layout);
   before_ = same ? stored->types : options_.table.types;
+  if (stored && AddsColumns(options_.table.layout, stored->layout))
+    before_ = WithColumns(*stored, options_.table.layout).types;
   absl::StatusOr<std::vector<ColumnType>> types =
       keeps_rows_ ? inference_.TypesWith(before_) : inference_.types();
   if (types.ok()) after_ = *types;

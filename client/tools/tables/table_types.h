@@ -21,6 +21,12 @@ inline bool HasSameColumns(const TableLayout& a, const TableLayout& b) {
   return a.format == b.format && a.columns == b.columns;
 }
 
+// Whether `layout` has the CSV columns of `earlier`, followed by further ones.
+bool AddsColumns(const TableLayout& layout, const TableLayout& earlier);
+// The table with the further columns of `layout`, in which its rows have no values. Requires:
+// AddsColumns(layout, table.layout).
+TableDescriptor WithColumns(TableDescriptor table, const TableLayout& layout);
+
 class TableTypes {
  public:
   struct Options {
