@@ -138,7 +138,7 @@ kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_t
 # Commands for keys, their history, transactions, watches, leases, locks and collections.
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
-  PRIVATE_DEPS kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup
+  PRIVATE_DEPS kvd_client_kvctl_jobs kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup
     kvd_client_tools_history kvd_client_lib_collection)
 
 # The command line and the shell.

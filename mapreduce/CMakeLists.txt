@@ -24,7 +24,7 @@ kvd_folder(dataflow
 kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_SIMDJSON})
 
 # SQL's types, with their text forms, order and arithmetic.
-kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
+kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS absl::strings kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
 
 # SQL's scalar functions, operators and casts.
 kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_RE2} OpenSSL::Crypto)

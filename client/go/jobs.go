@@ -100,6 +100,20 @@ func (c *Client) Jobs(ctx context.Context, filter JobFilter) ([]*pb.JobStatus, e
 	return response.GetJobs(), err
 }
 
+// Views returns the materialized views that have keys with the prefix. A view's Warning is empty
+// unless it is stale, omits bad records, or reads outdated types.
+func (c *Client) Views(ctx context.Context, prefix string) ([]*pb.ListViewsResponse_View, error) {
+	response, err := session.Call[pb.ListViewsResponse](ctx, c.session, session.Method{Name: "Jobs/ListViews"},
+		&pb.ListViewsRequest{Range: &pb.KeyRange{Start: []byte(prefix), End: []byte(Prefix(prefix).End)}})
+	var views []*pb.ListViewsResponse_View
+	for _, view := range response.GetViews() {
+		if view.Dropped == 0 {
+			views = append(views, view)
+		}
+	}
+	return views, err
+}
+
 // Status returns the state, the progress and the counters of the job.
 func (j *Job) Status(ctx context.Context) (*pb.JobStatus, error) {
 	response, err := session.Call[pb.GetJobResponse](ctx, j.client.session,

@@ -34,6 +34,8 @@ type SQLResult struct {
 	RowCount       uint64 // the rows that a SELECT returns, or that a CREATE has written
 	Skipped        uint64 // bad records
 	Job            *Job   // nil for EXPLAIN; cancel it to stop maintaining a materialized view
+	// Warnings are reasons to doubt the rows, such as a stale view.
+	Warnings []string
 }
 
 // SQL runs a statement as a job, with args for $1, $2 and so on, and waits for it. If ctx ends, it
@@ -60,7 +62,7 @@ func (c *Client) SQLWith(ctx context.Context, o SQLOptions, statement string, ar
 	if len(prepared.Spec.Output.GetPrefix()) > 0 {
 		rows.Close()
 	}
-	return &SQLResult{rows, status.OutputColumns, status.OutputTypes, status.OutputRecords, status.BadCount, job}, nil
+	return &SQLResult{rows, status.OutputColumns, status.OutputTypes, status.OutputRecords, status.BadCount, job, status.Warnings}, nil
 }
 
 func (c *Client) prepare(ctx context.Context, o SQLOptions, statement string, args []any) (*pb.PrepareQueryResponse, error) {

@@ -34,6 +34,8 @@ class Coordinator {
 
   // To be called once the cluster has kJobSharesClusterVersion.
   void EnableShares() { leader_.shares = true; }
+  // Continuous jobs survive failed runs, and jobs record warnings. Requires: cluster version 22.
+  void EnableRecovery() { leader_.recovers = true; }
   void SetByteRates(OutputPacer::Rates rates) { pacer_.set_rates(std::move(rates)); }
 
   // To be called about each 100 ms, and when the state has changed. `clock` is the group's.

@@ -7,6 +7,7 @@
 #include "mapreduce/coordinator/input_check.h"
 #include "mapreduce/coordinator/state/admission.h"
 #include "mapreduce/coordinator/state/stages.h"
+#include "mapreduce/coordinator/view_states.h"
 
 namespace kvd::jobs {
 namespace {
@@ -94,6 +95,12 @@ void JobDriver::StartJobs() {
 void JobDriver::StartJob(JobId id, Timestamp at) {
   Command start = leader_.JobCommand(CommandKind::kStart, id);
   start.at = at;
+  // Recorded with the pin: a view may recover before the job's result is read.
+  if (const Entry* entry = leader_.state->Find(id);
+      entry != nullptr && leader_.recovers && !entry->spec->standing) {
+    start.strings = StaleInputs(
+        ViewStates(*leader_.state, leader_.port->EndedViews(), leader_.clock), *entry->spec);
+  }
   leader_.propose(start, leader_.WhileAlive([this, id](const absl::StatusOr<Result>& result) {
     if (!result.ok()) return NotStarted(id, result.status());
     starting_ = false;

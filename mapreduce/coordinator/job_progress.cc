@@ -93,7 +93,9 @@ absl::StatusOr<JobStatus> JobProgress::Status(JobId id) {
   }
   const std::string& error = steps_->LastError(id);
   if (entry->job.IsResting()) {
+    const std::string& failure = entry->job.standing.failure;
     status.reason = error.empty() ? "waiting for its input to change" : error;
+    if (!failure.empty()) status.reason = "the last run failed and will be repeated: " + failure;
     return status;
   }
   if (entry->job.state == JobState::kPending) {

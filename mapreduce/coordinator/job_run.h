@@ -41,7 +41,8 @@ struct StageRun {
 };
 
 struct JobRun {
-  uint64_t rests_after = 0;  // Standing::runs when this was last reset
+  uint64_t rests_after = 0;  // Job::run() when this was last reset
+  bool swept = false;        // the rows that the failed run before it had staged are removed
 
   std::map<TaskId, TaskRun> tasks;
   std::map<Phase, Repeats> repeats;

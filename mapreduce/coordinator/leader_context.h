@@ -62,7 +62,8 @@ struct LeaderContext {
     command.kind = kind;
     command.job = id;
     command.shares = shares;
-    if (const Entry* entry = state->Find(id)) command.run = entry->job.standing.runs;
+    command.recovers = recovers;
+    if (const Entry* entry = state->Find(id)) command.run = entry->job.run();
     return command;
   }
 
@@ -108,6 +109,7 @@ struct LeaderContext {
   MonotonicTime now = began;
   Timestamp clock = Timestamp();   // the group's
   bool shares = false;             // see Coordinator::EnableShares
+  bool recovers = false;           // see Coordinator::EnableRecovery
   std::set<JobId> inherited = {};  // jobs that ran when this leader began
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 };

@@ -27,6 +27,12 @@ struct QueryPlan {
   std::vector<Slice> slices;  // of the stages that scan, in their order
 };
 
+// A continuous job that has failed permanently after it published an output.
+struct EndedView {
+  JobId job;
+  std::string prefix;
+};
+
 struct Nothing {};
 
 class Port {
@@ -71,6 +77,8 @@ class Port {
                              Done<bool> done) {
     done(false);
   }
+  // Omits the jobs whose failure a user has dismissed.
+  virtual std::vector<EndedView> EndedViews() const { return {}; }
   // Stores that have the slice's data now, the ones that should rather read it first. Asked often:
   // from memory, as far as is known.
   virtual std::vector<StoreId> Holders(const Slice& slice) = 0;

@@ -8,11 +8,16 @@ void StandingJobs::LookForChanges(JobId id, const Entry& entry) {
   JobRun& run = attempts_->MutableRun(id);
   if (!entry.job.IsResting()) return;
   // Failures and progress of the last run don't count for the next one.
-  if (run.rests_after != entry.job.standing.runs) {
-    run = {.rests_after = entry.job.standing.runs};
+  if (run.rests_after != entry.job.run()) {
+    run = {.rests_after = entry.job.run()};
     progress_->Reset(id);
     steps_->Reset(id);
     return steps_->Pause(id, leader_.options.standing_pause);
+  }
+  if (!entry.job.standing.failure.empty() && !run.swept) {
+    auto swept = [this, id](const Nothing&) { attempts_->MutableRun(id).swept = true; };
+    return leader_.port->Sweep({id, entry.job.run_submitted()}, *entry.spec, /*published=*/false,
+                               steps_->Then<Nothing>(id, swept));
   }
   Command command = leader_.JobCommand(CommandKind::kRenew, id);
   command.since = entry.job.pin;
@@ -42,6 +47,7 @@ void StandingJobs::CompareInput(const Command& command) {
   if (entry == nullptr || !entry->job.IsResting()) return;
   std::vector<KeyRange> slices;
   for (const Task& map : entry->maps) slices.push_back(map.slice.range);
+  if (!entry->job.planned) slices = SortedInputs(*entry->spec);
   auto next = [this, renew = command](const std::vector<uint32_t>& changed) mutable {
     renew.changed = changed;
     changed.empty() ? CompareOutput(renew) : Renew(renew);
@@ -54,6 +60,12 @@ void StandingJobs::CompareInput(const Command& command) {
 void StandingJobs::CompareOutput(const Command& command) {
   const Entry* entry = leader_.state->Find(command.job);
   if (entry == nullptr || !entry->job.IsResting()) return;
+  const Standing& standing = entry->job.standing;
+  if (!standing.failure.empty() && command.at >= standing.retry_at) {
+    Command retry = command;
+    retry.changed = {entry->job.maps};
+    return Renew(retry);
+  }
   // The job's own rows were written at `shown`.
   Timestamp since = std::max(command.since, entry->job.shown);
   if (since >= command.at) return Renew(command);

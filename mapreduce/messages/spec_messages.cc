@@ -88,6 +88,10 @@ absl::Status ReadOutput(const v1::JobOutput& message, Destination* output) {
   if (message.kind() != v1::JobOutput::KIND_UNSPECIFIED) {
     output->kind = static_cast<OutputKind>(message.kind());
   }
+  if (!v1::JobOutput::Drop_IsValid(message.drop()))
+    return UnknownNumber("output.drop", message.drop());
+  output->drop = static_cast<Dropped>(message.drop());
+  output->if_exists = message.if_exists() && output->drop != Dropped::kNothing;
   output->prefix = message.prefix();
   output->replace_all = message.replace_all();
   if (output->replace_all && output->kind != OutputKind::kReplace) {
@@ -177,6 +181,7 @@ void WriteInput(const KeyRange& range, v1::JobInput* out) {
 // Kinds of output and aggregators have the protocol's numbers.
 static_assert(static_cast<int>(OutputKind::kReplace) == v1::JobOutput::REPLACE);
 static_assert(static_cast<int>(OutputKind::kInline) == v1::JobOutput::INLINE);
+static_assert(static_cast<int>(Dropped::kView) == v1::JobOutput::DROP_VIEW);
 static_assert(static_cast<int>(Aggregator::kSum) == v1::JobSpec::SUM);
 static_assert(static_cast<int>(Aggregator::kHll) == v1::JobSpec::HLL);
 
@@ -245,6 +250,8 @@ v1::JobSpec ToMessage(const JobSpec& spec) {
   out.mutable_output()->set_kind(static_cast<v1::JobOutput::Kind>(spec.output.kind));
   out.mutable_output()->set_prefix(spec.output.prefix);
   out.mutable_output()->set_replace_all(spec.output.replace_all);
+  out.mutable_output()->set_drop(static_cast<v1::JobOutput::Drop>(spec.output.drop));
+  out.mutable_output()->set_if_exists(spec.output.if_exists);
   if (!(spec.limits == JobLimits())) WriteLimits(spec.limits, out.mutable_limits());
   out.set_priority(spec.priority);
   out.set_slice_bytes(spec.slice_bytes);

@@ -1,4 +1,5 @@
 // What is told of a job, and what an operator may set, to messages.
+#include "mapreduce/messages/job_warnings.h"
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
 #include "mapreduce/tables/output_tables.h"
@@ -45,11 +46,13 @@ void WriteStanding(const Job& job, v1::JobStatus::Standing* out) {
   out->set_slices(job.maps);
   out->set_slices_kept(job.standing.kept);
   out->set_took_ms(job.standing.took_ms);
+  out->set_failure(ToUtf8(job.standing.failure));
 }
 
 // Names of counters and reasons come from the job's code: any bytes.
 void WriteDetails(const Job& job, v1::JobStatus* out) {
   for (const auto& [name, value] : job.counters) (*out->mutable_counters())[ToUtf8(name)] = value;
+  for (const std::string& warning : WarningsOf(job)) out->add_warnings(ToUtf8(warning));
   for (const BadRecord& bad : job.bad_records) {
     v1::JobStatus::BadRecord* record = out->add_bad_records();
     record->set_key(bad.key);

@@ -21,6 +21,9 @@ absl::Status CheckPrepared(const JobSpec& spec, const JobSpec& prepared) {
   bool keys = spec.output.IsKeys() || prepared.output.IsKeys();
   if (keys && spec.output.kind != prepared.output.kind) return Mismatch("output.kind");
   if (spec.output.prefix != prepared.output.prefix) return Mismatch("output.prefix");
+  if (spec.output.drop != prepared.output.drop ||
+      spec.output.if_exists != prepared.output.if_exists)
+    return Mismatch("output.drop");
   return spec.standing == prepared.standing ? absl::OkStatus() : Mismatch("standing");
 }
 
@@ -46,6 +49,10 @@ absl::StatusOr<PreparedQuery> PrepareQuery(const Query& query) {
   }
   spec.output = {OutputKind::kReplace, statement->output};
   spec.standing = statement->kind == sql::Statement::Kind::kCreateView;
+  if (statement->kind == sql::Statement::Kind::kDropTable) spec.output.drop = Dropped::kTable;
+  if (statement->kind == sql::Statement::Kind::kDropView) spec.output.drop = Dropped::kView;
+  spec.output.replace_all = spec.output.drop != Dropped::kNothing;
+  spec.output.if_exists = statement->if_exists;
   return prepared;
 }
 
@@ -65,7 +72,8 @@ absl::StatusOr<std::shared_ptr<const sql::BoundQuery>> BindQuery(const JobSpec& 
                                {.parts = QueryParts(spec),
                                 .now = static_cast<int64_t>(MillisOf(options.at)) * 1'000,
                                 .allow_missing = options.allow_missing,
-                                .skips_records = spec.limits.bad_records != 0});
+                                .skips_records = spec.limits.bad_records != 0,
+                                .cluster_version = options.cluster_version});
 }
 
 }  // namespace kvd::jobs

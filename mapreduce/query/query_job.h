@@ -24,6 +24,7 @@ struct BindOptions {
   Timestamp at;                // the query's value of now()
   bool explains = false;       // no job will run, so the statement may be an EXPLAIN
   bool allow_missing = false;  // see sql::Environment
+  uint32_t cluster_version = kProgramClusterVersion;
 };
 
 // Binds `spec.query` to `spec.tables`. Fails if the inputs, the output or `standing` differ from

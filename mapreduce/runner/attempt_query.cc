@@ -76,6 +76,7 @@ absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
                 {"kvd.reduce_output", done->info.records}},
                result);
   }
+  result->output.counters.merge(done->doubts);
   return absl::OkStatus();
 }
 

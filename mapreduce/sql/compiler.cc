@@ -8,6 +8,7 @@
 #include "mapreduce/sql/binder/statement.h"
 #include "mapreduce/sql/binder/tables.h"
 #include "mapreduce/sql/planner/planner.h"
+#include "mapreduce/sql/values/datetime.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
@@ -47,15 +48,22 @@ std::vector<std::string> Explain(const std::vector<Stream>& stages) {
   return lines;
 }
 
+// The result of a DROP.
+LogicalQuery NoRows() {
+  return {.root = MakeRelation(Selection{MakeRelation(SingleRow()), {MakeBoolean(false)}})};
+}
+
 class PlannableQuery final : public BoundQuery {
  public:
-  PlannableQuery(LogicalQuery logical, ProgramSettings settings, bool may_rescan)
-      : logical_(std::move(logical)), settings_(std::move(settings)), may_rescan_(may_rescan) {}
+  PlannableQuery(LogicalQuery logical, ProgramSettings settings, PlanOptions options, bool extended)
+      : logical_(std::move(logical)),
+        settings_(std::move(settings)),
+        options_(options),
+        extended_(extended) {}
 
   // Plans without sizes, which the ranges do not depend on.
   absl::Status FindScans() {
-    auto stages = PlanStages(
-        logical_, [](Stream*) {}, 0, /*may_rescan=*/false);
+    auto stages = PlanStages(logical_, [](Stream*) {}, {});
     if (!stages.ok()) return stages.status();
     for (const Stream& stage : *stages) {
       if (!stage.shape.scan) continue;
@@ -76,7 +84,10 @@ class PlannableQuery final : public BoundQuery {
       stream->bytes = size.bytes;
       stream->shape.tasks = size.splits;
     };
-    auto stages = PlanStages(logical_, size_scan, memory_bytes, may_rescan_);
+    PlanOptions options = options_;
+    ProgramSettings settings = settings_;
+    options.memory_bytes = settings.memory_bytes = memory_bytes;
+    auto stages = PlanStages(logical_, size_scan, options);
     if (!stages.ok()) return stages.status();
     CompiledQuery compiled{.explanation = Explain(*stages)};
     jobs::Graph& graph = compiled.graph;
@@ -86,8 +97,7 @@ class PlannableQuery final : public BoundQuery {
       graph.stages.push_back(stage.shape);
       code.push_back(std::move(stage.code));
     }
-    graph.program =
-        EncodeProgram({settings_.time_zone, settings_.now, memory_bytes}, std::move(code));
+    graph.program = EncodeProgram(std::move(settings), std::move(code), extended_);
     if (graph.program.size() > jobs::kProgramBytesMax)
       return LimitError("the compiled query", jobs::kProgramBytesMax, graph.program.size(),
                         "bytes");
@@ -104,7 +114,8 @@ class PlannableQuery final : public BoundQuery {
 
   const LogicalQuery logical_;
   const ProgramSettings settings_;
-  const bool may_rescan_;
+  const PlanOptions options_;
+  const bool extended_;  // see EncodeProgram
   std::vector<KeyRange> scans_;
   bool aggregates_ = true;
 };
@@ -123,7 +134,10 @@ absl::StatusOr<Statement> Analyze(const jobs::Query& query) {
     if (auto key = CollectionKey(prefix)) statement.collection_keys.push_back(*std::move(key));
   }
   if (parts.target != nullptr) {
-    statement.kind = parts.view ? Statement::Kind::kCreateView : Statement::Kind::kCreateTable;
+    using enum Statement::Kind;
+    statement.kind = parts.drop ? (parts.view ? kDropView : kDropTable)
+                                : (parts.view ? kCreateView : kCreateTable);
+    statement.if_exists = parts.if_exists;
     statement.output = PrefixOfName(*parts.target, diagnostics);
     for (const std::string& input : statement.inputs) {
       if (!input.starts_with(statement.output) && !statement.output.starts_with(input)) continue;
@@ -142,15 +156,23 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
   if (!syntax.ok()) return syntax.status();
   Diagnostics diagnostics(query.text);
   StatementParts parts = SplitStatement(*syntax, diagnostics);
-  BinderOptions options{*FindTimeZone(ZoneName(query)), environment.now, parts.view,
-                        environment.allow_missing};
-  LogicalQuery logical =
-      Binder(&query, &environment.parts, options, &diagnostics).Bind(*parts.select);
+  const bool extended = environment.cluster_version >= kClusterVersion22;
+  const BinderOptions options{*FindTimeZone(ZoneName(query)), environment.now, parts.view,
+                              environment.allow_missing, extended};
+  Binder binder(&query, &environment.parts, options, &diagnostics);
+  LogicalQuery logical = parts.drop ? NoRows() : binder.Bind(*parts.select);
   NameColumns(parts, &logical.names, diagnostics);
   if (diagnostics.failed()) return diagnostics.status();
-  auto bound = std::make_shared<PlannableQuery>(std::move(logical),
-                                                ProgramSettings{ZoneName(query), environment.now},
-                                                !environment.skips_records);
+  if (!parts.view || !extended) logical.group_key.clear();
+  ProgramSettings settings{ZoneName(query), environment.now};
+  for (const absl::TimeZone& zone : binder.used_zones())
+    settings.zone_rules.push_back(ZoneRules(zone));
+  if (options.zone != absl::UTCTimeZone()) settings.zone_rules.push_back(ZoneRules(options.zone));
+  auto bound =
+      std::make_shared<PlannableQuery>(std::move(logical), std::move(settings),
+                                       PlanOptions{.may_rescan = !environment.skips_records,
+                                                   .sorts_in_parallel = extended && !parts.view},
+                                       extended);
   if (absl::Status planned = bound->FindScans(); !planned.ok()) return planned;
   return bound;
 }

@@ -9,18 +9,20 @@
 
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/state/graph.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::sql {
 
 // The properties of a statement that follow from its text alone.
 struct Statement {
-  enum class Kind { kSelect, kCreateTable, kCreateView };
+  enum class Kind { kSelect, kCreateTable, kCreateView, kDropTable, kDropView };
   Kind kind = Kind::kSelect;
   bool explain = false;
   // The prefixes that it reads, in key order. None begins with another; there may be none.
   std::vector<std::string> inputs;
-  std::string output;  // the prefix of the table or view that it creates
+  std::string output;  // the prefix of the table or view that it creates or drops
+  bool if_exists = false;
   // For each of its tables, the key that exists if the table is a collection.
   std::vector<std::string> collection_keys = {};
 };
@@ -37,6 +39,7 @@ struct Environment {
   bool allow_missing = false;
   // The job may skip bad records. Each scan counts them, so no table is scanned twice for speed.
   bool skips_records = false;
+  uint32_t cluster_version = kProgramClusterVersion;  // the plan is one that all its stores can run
 };
 
 struct ScanSize {

@@ -111,4 +111,25 @@ absl::StatusOr<TableCatalog> OutputDescriptors(const JobSpec& spec,
   return written;
 }
 
+absl::Status CheckDrop(const Destination& output, const std::vector<TablePart>& present) {
+  const std::string& prefix = output.prefix;
+  auto is_own = [&](const TablePart& part) { return part.described && part.prefix == prefix; };
+  const bool is_table = std::ranges::any_of(present, is_own);
+  const bool has_rows = std::ranges::any_of(present, &TablePart::has_rows);
+  if (output.drop == Dropped::kView)
+    return output.replace_all || (!is_table && !has_rows) ? absl::OkStatus() : NoViewError(prefix);
+  for (const TablePart& part : present) {
+    if (part.prefix.size() <= prefix.size()) continue;
+    return absl::InvalidArgumentError(absl::StrCat("cannot drop ", Printable(prefix),
+                                                   ": it contains the table ",
+                                                   Printable(part.prefix), "; drop that first"));
+  }
+  if (is_table || (!has_rows && output.if_exists)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      has_rows ? absl::StrCat("the keys with the prefix ", Printable(prefix), " are not a table; ",
+                              "kvctl delete --prefix deletes them")
+               : absl::StrCat("table ", Printable(prefix), " does not exist; kvctl table list ",
+                              "shows the tables"));
+}
+
 }  // namespace kvd::jobs

@@ -25,4 +25,8 @@ std::vector<KeyRange> OutputRanges(const JobSpec& spec);
 absl::StatusOr<TableCatalog> OutputDescriptors(const JobSpec& spec,
                                                const std::vector<TablePart>& present);
 
+// INVALID_ARGUMENT unless a DROP statement may delete the output's prefix. `present`: the parts of
+// that prefix, with `has_rows`.
+absl::Status CheckDrop(const Destination& output, const std::vector<TablePart>& present);
+
 }  // namespace kvd::jobs

@@ -33,6 +33,8 @@ namespace kvd {
 //  19  the totals of quotas, paused schedules, defects of chains, restores by the stores
 //  20  standby clusters
 //  21  changes of TTLs, increments with a TTL, ordered puts
+//  22  continuous jobs that survive a failed run, warnings of jobs, DROP, query programs of format
+//  2
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
@@ -54,7 +56,8 @@ inline constexpr uint32_t kQuotaClusterVersion = 18;
 inline constexpr uint32_t kClusterVersion19 = 19;
 inline constexpr uint32_t kStandbyClusterVersion = 20;
 inline constexpr uint32_t kClusterVersion21 = 21;
-inline constexpr uint32_t kProgramClusterVersion = 21;
+inline constexpr uint32_t kClusterVersion22 = 22;
+inline constexpr uint32_t kProgramClusterVersion = 22;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -134,8 +134,9 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "--tls-dir, or append the new CA to every ca.crt.",
      "kvctl cert issue --help", "1m", ""},
     {Kind::kStandingJobFailed, "standing-job-failed", kWarning, Scope::kCluster,
-     "A continuous job has failed, and its output is no longer updated. Fix the cause and resubmit "
-     "the job with the same output, or acknowledge the failure with kvctl job cancel.",
+     "A run of a continuous job has failed, so its output is stale. The job recovers when the "
+     "cause "
+     "is fixed; if it has ended, resubmit it. kvctl job cancel acknowledges the failure.",
      "kvctl job show {name}", "0s", ""},
     {Kind::kStandingJobBehind, "standing-job-behind", kWarning, Scope::kCluster,
      "The output of a continuous job is out of date, and the stores retain all history since its "

@@ -43,6 +43,7 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
       node_.loop, local.group.get(),
       BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
                                &local.machine->state()});
+  jobs_->set_ended_views([this] { return background_->EndedViews(); });
   quotas_ =
       std::make_unique<QuotaRole>(node_.loop, local.group.get(), node_.caller, local.access.get(),
                                   &local.machine->state(), local.quota_totals.get());

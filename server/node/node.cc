@@ -218,6 +218,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::kExplainQuery:
     case Case::kGetJob:
     case Case::kListJobs:
+    case Case::kListViews:
     case Case::kCancelJob:
     case Case::kListJobSettings:
     case Case::kSetJobSetting: return roles_.AskJobs(request, done);

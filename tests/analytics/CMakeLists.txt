@@ -1,2 +1,3 @@
 # Imports, tables and queries on real stores.
-kvd_python_tests(atomic_import cells file_reading import kvctl_sql pipe questions standing tables types)
+kvd_python_tests(added_columns atomic_import cells drift drop file_reading import kvctl_sql pipe questions
+                 stale_views standing tables types)

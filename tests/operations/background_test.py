@@ -51,15 +51,24 @@ class Background(unittest.TestCase):
         self.ctl(*kind, "setting", "set", name, value)
         self.addCleanup(self.ctl, *kind, "setting", "set", name, initial)
 
-    def start_job(self, name):
-        self.ctl("put", f"{name}/k", "good")
+    def start_job(self, name, value="good"):
+        self.ctl("put", f"{name}/k", value)
         self.ctl("job", "run", "--map", f"lua:{self.cluster.home}/map.lua", "--input",
-                 f"prefix:{name}/", "--output", f"prefix:out-{name}/", "--standing")
+                 f"prefix:{name}/", "--output", f"prefix:out-{name}/", "--standing",
+                 code=int(value == "bad"))
+
+    def test_a_failed_run_is_reported_until_a_run_succeeds(self):
+        self.start_job("c")
+        self.ctl("put", "c/k", "bad")
+        problem, = until(lambda: self.problem("standing-job-failed"))
+        self.assertRegex(problem["what"], 'no longer updates "out-c/".*unusable value')
+        self.ctl("put", "c/k", "good")
+        self.healthy()
+        self.ctl("job", "cancel", problem["subject"])
 
     def test_a_failed_standing_job_is_reported_until_it_is_cancelled_or_replaced(self):
         for name in "ab":
-            self.start_job(name)
-            self.ctl("put", f"{name}/k", "bad")
+            self.start_job(name, "bad")
         until(lambda: len(self.problem("standing-job-failed")) == 2)
         first = self.problem("standing-job-failed")[0]
         self.assertRegex(first["what"], 'no longer updates "out-a/".*unusable value')

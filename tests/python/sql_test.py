@@ -8,6 +8,7 @@ import pytest
 
 import kvd
 from kvd._core.batch.sql_values import row_parser
+from stores import until
 
 VALUES = [
     ("bigint", -2**63), ("numeric", Decimal("12345678901234567890.120")), ("boolean", False),
@@ -79,3 +80,16 @@ def test_a_large_result_is_streamed_with_asyncio(db, kvd_store):
             return [row[:2] async for row in result]
     keys = [f"n/{n:03}" for n in range(250)]
     assert asyncio.run(read()) == [(a, b) for a in keys for b in keys]
+
+
+def test_a_stale_view_raises_a_warning(db):
+    db.put("counted/1", "1")
+    view = db.sql("CREATE MATERIALIZED VIEW summed AS SELECT sum(value::int) FROM counted")
+    assert db.sql("SELECT * FROM summed").warnings == []
+    db.put("counted/2", "two")
+    until(lambda: db.jobs.views("summed/")[0]["warning"])
+    with pytest.warns(kvd.ResultWarning, match="is stale"):
+        result = db.sql("SELECT * FROM summed")
+    assert (result.all(), len(result.warnings)) == ([(1,)], 1)
+    assert db.sql("DROP MATERIALIZED VIEW summed").all() == []
+    assert (view.job.status().state, db.jobs.views("summed/")) == ("cancelled", [])

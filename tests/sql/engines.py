@@ -169,14 +169,9 @@ class Stores(Cluster):
         file = self.home / f"{table.name}.{'csv' if table.format == 'csv' else 'jsonl'}"
         table.write(file)
         types = [f"--type={name}={type_name}" for name, type_name in table.types.items()]
-        self.ctl("import", file, "--prefix", f"{table.name}/", "--replace",
+        quoted = ["--quoted-nulls", "no"] if table.format == "csv" else []
+        self.ctl("import", file, "--prefix", f"{table.name}/", "--replace", *quoted,
                  *([] if infer else types))
-        if table.format == "csv" and any("" in row for row in table.rows):
-            # An import reads "" as NULL, so rows with the empty text are written as keys.
-            keys = self.json("scan", f"{table.name}/", "--keys-only")
-            self.ctl("import", "-", text="".join(
-                json.dumps({"key": row["key"], "value": value}) + "\n"
-                for row, value in zip(keys, table.csv(), strict=True)))
 
     def submit(self, sql, *options):
         return self.ctl("sql", sql, "--detach", *options).strip()

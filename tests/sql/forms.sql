@@ -34,3 +34,11 @@ SELECT id, (SELECT count(*) FROM t2 WHERE EXISTS (SELECT FROM t3 WHERE t3.a = t1
 SELECT id, (WITH w AS (SELECT t1.a + b AS x FROM t2) SELECT max(x) FROM w) FROM t1
 SELECT count(*) FROM t1 FULL JOIN t2 USING (a) FULL JOIN t3 USING (a) WHERE a IS NULL
 SELECT jsonb_agg(DISTINCT a), jsonb_agg(a) FILTER (WHERE false), jsonb_build_object(), jsonb_build_array() FROM t1
+WITH w AS (SELECT a, count(*) AS n, max(b) AS m FROM t1 GROUP BY a) SELECT x.a, y.m FROM w x JOIN w y ON x.n = y.n AND x.a <= y.a
+WITH w AS (SELECT a, a AS c, count(*) AS n FROM large GROUP BY a) SELECT c FROM w WHERE n = (SELECT max(n) FROM w) AND EXISTS (SELECT FROM w v WHERE v.a >= w.c)
+WITH w AS MATERIALIZED (SELECT a FROM t1), v AS (SELECT DISTINCT x.a FROM w x, w y WHERE x.a < y.a) SELECT count(*) FROM v UNION ALL SELECT a FROM v UNION ALL SELECT count(*) FROM w
+WITH w AS (SELECT id, rank() OVER (ORDER BY a) AS r FROM t1) SELECT x.id, y.id FROM w x FULL JOIN w y ON x.r = y.r + 1
+SELECT id, (WITH w AS (SELECT count(*) AS n FROM t2 WHERE t2.a = t1.a) SELECT x.n + y.n FROM w x, w y) FROM t1
+SELECT id, (WITH w AS (SELECT DISTINCT a FROM t2) SELECT count(*) FROM w x, w y WHERE x.a < t1.a AND y.a > t1.b) FROM t1
+WITH w AS (SELECT sum(a) AS s FROM empty) SELECT * FROM w, w v, (WITH w AS (SELECT 1 AS one) SELECT * FROM w) shadow
+WITH w AS (SELECT id, (SELECT count(*) FROM t2 WHERE t2.a = t1.a) AS unread FROM t1) SELECT id FROM w WHERE id = (SELECT max(id) FROM w)

@@ -3,7 +3,7 @@
 //
 //   {"table": PREFIX, "format": "csv", "columns": [...], "types": [...], "rows": [VALUE, ...]}
 //   {"sql": TEXT, "parameters": [...], "time_zone": "UTC", "splits": 1, "claimed_bytes": 0,
-//    "memory_bytes": 67108864, "bad_records": 0}
+//    "memory_bytes": 67108864, "bad_records": 0, "cluster_version": 22}
 //
 // The response to a query has "columns", "types", "rows" and "skipped", or else "error". The
 // planner takes each scan to have at least `claimed_bytes`.
@@ -69,7 +69,11 @@ class LocalDatabase {
     }
     auto statement = Analyze(query);
     if (!statement.ok()) return statement.status();
-    auto bound = BoundQuery::Bind(query, EnvironmentOf(*statement));
+    bad_records_ = request.value("bad_records", uint64_t{0});
+    Environment environment = EnvironmentOf(*statement);
+    environment.skips_records = bad_records_ != 0;
+    environment.cluster_version = request.value("cluster_version", kProgramClusterVersion);
+    auto bound = BoundQuery::Bind(query, environment);
     if (!bound.ok()) return bound.status();
     std::vector<ScanSize> sizes;
     for (const KeyRange& range : (*bound)->scans()) {
@@ -79,7 +83,6 @@ class LocalDatabase {
                        request.value("splits", 1U)});
     }
     memory_bytes_ = request.value("memory_bytes", uint64_t{64} << 20);
-    bad_records_ = request.value("bad_records", uint64_t{0});
     auto compiled = (*bound)->Compile(sizes, memory_bytes_);
     if (!compiled.ok()) return compiled.status();
     if (!statement->explain) return Run(compiled->graph);

@@ -73,7 +73,8 @@ class Golden(unittest.TestCase):
             self.assertIn(expected, shown(self.kvd.query(sql)))
 
     def test_limits(self):
-        doubled = "".join(f", w{n + 1} AS (SELECT a.x FROM w{n} a, w{n} b)" for n in range(40))
+        doubled = "".join(f", w{n + 1} AS NOT MATERIALIZED (SELECT a.x FROM w{n} a, w{n} b)"
+                          for n in range(40))
         joined = ", ".join(f"sales s{n}" for n in range(300))
         for sql, message in {
             f"SELECT '{'x' * 65536}'": "65536",

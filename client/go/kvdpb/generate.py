@@ -17,7 +17,7 @@ OUTPUT = HERE / "messages.pb.go"
 SOURCES = [f"kvd/v1/{name}.proto" for name in "access bulk cluster controller jobs kv".split()]
 METHODS = """Login BeginChange StageBlocks CommitChange CancelChange KeepChange Status ListTroubles
 ListStores ListGroups SubmitJob GetJob ListJobs CancelJob FetchResult FetchLog DryRun ListFunctions
-PrepareQuery ExplainQuery Pipeline Scan Watch""".split()
+PrepareQuery ExplainQuery ListViews Pipeline Scan Watch""".split()
 # Go's registry refuses duplicate names, and a program may generate its own code for kvd.v1.
 PUBLIC, PACKAGE, FILE = ".kvd.v1.", "kvd.goclient", "kvd/goclient/messages.proto"
 

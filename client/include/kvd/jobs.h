@@ -178,6 +178,8 @@ struct JobStatus {
   uint64_t input_bytes = 0;
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
+  // Reasons to doubt the result, such as an input that is a stale view.
+  std::vector<std::string> warnings = {};
 };
 
 struct JobListOptions {
@@ -253,6 +255,15 @@ struct JobSetting {
   std::string meaning;
 };
 
+// A materialized view, or the output of another continuous job.
+struct JobView {
+  uint64_t job = 0;
+  std::string prefix;
+  uint64_t current = 0;  // the rows reflect the input at this timestamp; 0: unknown
+  std::chrono::milliseconds age{0};
+  std::string warning;  // empty unless the view has failed or lags
+};
+
 class Jobs {
  public:
   // Does not wait for a connection: the first call does. INVALID_ARGUMENT for a malformed address.
@@ -290,6 +301,11 @@ class Jobs {
   virtual absl::StatusOr<JobFunctions> Functions() = 0;
   virtual absl::StatusOr<std::vector<JobSetting>> Settings() = 0;
   virtual absl::Status SetSetting(std::string_view name, uint64_t value) = 0;
+
+  // The views that have keys with this prefix. Requires the permission to read the prefix.
+  virtual absl::StatusOr<std::vector<JobView>> Views(std::string_view /*prefix*/) {
+    return absl::UnimplementedError("this implementation does not list views");
+  }
 };
 
 }  // namespace kvd

@@ -61,7 +61,8 @@ class SqlResult {
   // OK if all rows were read. Valid once Next has returned false.
   virtual absl::Status status() const = 0;
   // `bad_count` is the number of skipped bad records, and `output_records` the number of rows that
-  // a SELECT returns or a CREATE TABLE has written. EXPLAIN has no job: the id is 0.
+  // a SELECT returns or a CREATE TABLE has written. `warnings` names stale views and other
+  // reasons to doubt the rows. EXPLAIN has no job: the id is 0.
   virtual const JobStatus& job() const = 0;
 };
 

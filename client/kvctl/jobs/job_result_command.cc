@@ -1,4 +1,5 @@
 // job result: the rows of a job that wrote none under a prefix.
+#include <iostream>
 #include <optional>
 
 #include "absl/strings/escaping.h"
@@ -52,6 +53,7 @@ v1::JobStatus FindDone(client::JobsClient* client, uint64_t id) {
                      plain ? "scan " : "--hex scan ",
                      plain ? output.prefix() : absl::BytesToHexString(output.prefix())))};
   }
+  std::cerr << DoubtsText(job);
   return job;
 }
 

@@ -37,6 +37,7 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
   bool done = ExitCodeOf(job) == 0;
   auto kind = job.spec().output().kind();
   bool rows = done && is_inline;
+  std::cerr << DoubtsText(job);
   if (context.json()) {
     std::cout << "{\"job\": " << ToPlainJson(job);
     const char* before = ", \"rows\": [";
@@ -109,7 +110,7 @@ void AddRun(CLI::App* job, Context& context, int* exit_code) {
       auto kind = spec.output().kind();
       bool is_inline = kind == v1::JobOutput::INLINE || kind == v1::JobOutput::KIND_UNSPECIFIED;
       if (&spec != &chain.back() && !is_inline && !context.json()) {
-        std::cerr << WarningsText(over) << report;
+        std::cerr << DoubtsText(over) << WarningsText(over) << report;
       } else {
         ShowEnd(context, &client, over, report, is_inline, *limit);
       }

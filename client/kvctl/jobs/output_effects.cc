@@ -20,6 +20,12 @@ OutputEffects::OutputEffects(Context& context, const v1::JobSpec& spec)
   range_ = PrefixRange(spec.output().prefix());
   // A user may write a prefix without the permission to read it.
   had_keys_ = tables::HasKeys(OrFail(context.client()), *range_).value_or(true);
+  if (spec.output().drop() != v1::JobOutput::DROP_UNSPECIFIED) {
+    // The stores refuse to drop other objects, and a table without rows still has its columns.
+    auto table = tables::ReadDescriptor(OrFail(context.client()), spec.output().prefix());
+    had_keys_ = had_keys_ || !table.ok() || table->has_value();
+    return;
+  }
   // Without replace_all, a query fails instead of replacing any key.
   bool removes = replaces_ && (spec.output().replace_all() || !spec.has_query());
   if (had_keys_ && removes) AffectedObjects(context, *range_).Print();

@@ -65,6 +65,10 @@ RowFormat SqlFormatOf(const Context& context, const SqlArgs& args) {
   return json ? RowFormat::kJson : RowFormat::kText;
 }
 
+bool Drops(const v1::JobSpec& spec) {
+  return spec.output().drop() != v1::JobOutput::DROP_UNSPECIFIED;
+}
+
 class SqlCommand {
  public:
   SqlCommand(Context& context, const SqlArgs& args)
@@ -128,7 +132,7 @@ class SqlCommand {
            code);
     }
     // Before the rows, because a reader such as head may end kvctl while it prints them.
-    std::cerr << SkippedText(job);
+    std::cerr << DoubtsText(job) << SkippedText(job);
     if (job.spec().output().prefix().empty()) {
       client::ResultReader reader(&client_, job.job_id(), std::nullopt);
       PrintSqlRows(job, &reader, format_, args_.verbatim, /*limit=*/0);
@@ -137,7 +141,7 @@ class SqlCommand {
     }
     std::string warnings = WarningsText(job);
     if (!warnings.empty()) std::cerr << "kvctl: " << warnings;
-    std::cerr << SqlSummary(job);
+    if (!Drops(job.spec())) std::cerr << SqlSummary(job);
   }
 
   // The status of a continuous job does not count its output.
@@ -147,6 +151,8 @@ class SqlCommand {
     if (format_ == RowFormat::kJson) {
       std::cout << R"({"job_id": ")" << job.job_id() << "\", " << JsonBytes("prefix", prefix)
                 << (job.has_standing() ? "" : absl::StrCat(", \"rows\": ", rows)) << "}\n";
+    } else if (Drops(job.spec())) {
+      std::cout << "OK " << Escape(prefix) << " is dropped\n";
     } else if (job.has_standing()) {
       std::cout << "OK job " << job.job_id() << " maintains " << Escape(prefix) << "\n";
     } else {
@@ -168,8 +174,9 @@ void AddSqlCommand(CLI::App& app, Context& context) {
   auto args = std::make_shared<SqlArgs>();
   CLI::App* sql = app.add_subcommand("sql", "Run an SQL statement, and print its result");
   sql->footer(kSqlFooter);
-  auto* statement = sql->add_option("statement", args->statement,
-                                    "SELECT, CREATE TABLE, CREATE MATERIALIZED VIEW or EXPLAIN");
+  auto* statement =
+      sql->add_option("statement", args->statement,
+                      "SELECT, CREATE TABLE, CREATE MATERIALIZED VIEW, DROP or EXPLAIN");
   sql->add_option("-f,--file", args->file, "File with the statement; - for standard input")
       ->excludes(statement);
   auto* parameters = sql->add_option("--param", args->parameters,

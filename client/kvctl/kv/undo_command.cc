@@ -7,11 +7,15 @@
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/common/undo_hint.h"
+#include "client/kvctl/common/views.h"
+#include "client/kvctl/jobs/job_view.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/history/undo.h"
+#include "proto/archive/manifest.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/history_error.h"
+#include "proto/types/table_descriptor.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::kvctl {
@@ -69,6 +73,31 @@ void ShowUndo(const Context& context, const UndoArgs& args, const history::UndoR
   std::cout << (args.dry_run ? "; nothing was changed\n" : "\n");
 }
 
+// Submits the views again whose DROP the undo has reverted. Their rows alone would become stale.
+void ResumeDroppedViews(Context& context, const history::UndoOptions& undone) {
+  for (const View& view : ListViews(context, undone.range)) {
+    const bool reverted =
+        view.dropped() > undone.to && (undone.until == 0 || view.dropped() <= undone.until);
+    if (!reverted || !undone.range.Contains(PrefixRange(view.prefix()))) continue;
+    client::JobsClient jobs = JobsOf(context);
+    v1::GetJobRequest get;
+    get.set_job_id(view.job_id());
+    auto dropped = jobs.Call(&v1::Jobs::Stub::GetJob, get);
+    if (dropped.ok() && dropped->job().submitted() > undone.to) continue;
+    const absl::StatusOr<uint64_t> resumed =
+        dropped.ok() ? jobs.Submit(backup::AsRestoredJob(dropped->job().spec()), /*nonce=*/0)
+                     : dropped.status();
+    if (resumed.ok()) {
+      std::cerr << "job " << *resumed << " maintains the view " << Escape(view.prefix())
+                << " again\n";
+    } else {
+      std::cerr << "kvctl: warning: " << Escape(view.prefix())
+                << " is restored as a table that no job updates: " << resumed.status().message()
+                << "\n";
+    }
+  }
+}
+
 void RunUndo(Context& context, const UndoArgs& args) {
   history::UndoOptions options{.range = RangeToUndo(context, args),
                                .to = args.to,
@@ -93,6 +122,7 @@ void RunUndo(Context& context, const UndoArgs& args) {
   if (!args.dry_run) cancel.ExitIfInterrupted(result.status());
   OrFail(ExplainUndoError(result.status(), args.to));
   ShowUndo(context, args, *result);
+  if (!args.dry_run && result->first_write != 0) ResumeDroppedViews(context, options);
   PrintUndoHint(context, options.range, result->first_write, result->window, result->single_change);
 }
 

@@ -28,11 +28,6 @@ int Percent(const Phase& phase) {
   return std::min(99, static_cast<int>(100 * share));
 }
 
-std::string DurationText(uint64_t millis) {
-  if (millis < 10'000) return absl::StrFormat("%.1f s", static_cast<double>(millis) / 1'000);
-  return absl::FormatDuration(absl::Seconds((millis + 500) / 1'000));
-}
-
 uint64_t MillisBetween(uint64_t from, uint64_t to) {
   if (from == 0 || to <= from) return 0;
   return MillisOf(Timestamp(to)) - MillisOf(Timestamp(from));
@@ -54,6 +49,7 @@ std::string OutputText(const v1::JobOutput& output) {
 }
 
 std::string StateText(const v1::JobStatus& job) {
+  if (!job.standing().failure().empty() && job.state() == v1::JobStatus::PENDING) return "retrying";
   if (job.has_standing() && job.state() == v1::JobStatus::PENDING) return "standing";
   return StateName(job.state());
 }
@@ -229,6 +225,8 @@ std::string JobText(const v1::JobStatus& job) {
                    {"name", Escape(spec.name())},
                    {"state", StateText(job)}};
   if (!job.reason().empty()) fields.emplace_back("why", Escape(job.reason()));
+  for (const std::string& warning : job.warnings())
+    fields.emplace_back("warning", EscapeControls(warning));
   for (const v1::JobInput& input : spec.inputs()) fields.emplace_back("input", InputText(input));
   spec.has_query() ? AddQuery(job, &fields) : AddCode(spec, &fields);
   AddShape(spec, &fields);
@@ -314,6 +312,18 @@ std::string SkippedText(const v1::JobStatus& job) {
                     EscapeControls(job.bad_records(0).reason()));
   }
   return out + "\n";
+}
+
+std::string DurationText(uint64_t millis) {
+  if (millis < 10'000) return absl::StrFormat("%.1f s", static_cast<double>(millis) / 1'000);
+  return absl::FormatDuration(absl::Seconds((millis + 500) / 1'000));
+}
+
+std::string DoubtsText(const v1::JobStatus& job) {
+  std::string out;
+  for (const std::string& warning : job.warnings())
+    absl::StrAppend(&out, "kvctl: warning: ", EscapeControls(warning), "\n");
+  return out;
 }
 
 std::string WarningsText(const v1::JobStatus& job) {

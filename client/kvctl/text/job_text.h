@@ -27,6 +27,9 @@ std::string SkippedText(const v1::JobStatus& job);
 
 // What a user may not have meant, though the job is done; a line each.
 std::string WarningsText(const v1::JobStatus& job);
+std::string DurationText(uint64_t millis);
+// JobStatus.warnings, as lines for standard error.
+std::string DoubtsText(const v1::JobStatus& job);
 
 // How far it is, for a terminal of that width: a line for the job, one for each phase.
 std::vector<std::string> ProgressLines(const v1::JobStatus& job, size_t width);

@@ -1,6 +1,7 @@
 // export: a key range to a file, as of one timestamp.
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/incomplete_tables.h"
+#include "client/kvctl/common/views.h"
 #include "client/kvctl/transfer/export_file.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -74,6 +75,7 @@ class Exporter {
       return;
     }
     WarnOfIncompleteTables(*catalog, "export");
+    if (!catalog->empty()) WarnOfStaleViews(ListViews(context_, PrefixRange(prefix_)));
     for (const auto& [prefix, descriptor] : *catalog) {
       tables_[prefix] = {EncodeDescriptor(descriptor),
                          EncodeTable(prefix, descriptor)[TypesKey(prefix)].value_or("")};

@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/views.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/table_text.h"
 #include "client/kvctl/transfer/transfer_commands.h"
@@ -71,6 +72,7 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
   if (args.format != "text")
     parts = OrFail(tables::ReadParts(client, {scan.start, scan.end}, scanner->timestamp()));
   std::optional<TableText> table = TableFor(parts, args);
+  if (scan.read.timestamp == 0) WarnOfStaleViews(ListViews(context, {scan.start, scan.end}));
   const TablePart* part = nullptr;
   std::ofstream file;
   if (args.file != "-") file.open(args.file, std::ios::binary);

@@ -1,7 +1,9 @@
 // table: lists and describes tables, and sets the types of their columns.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/kvctl/common/views.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/text/job_text.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/lib/collection/collection_keys.h"
@@ -37,7 +39,15 @@ const char* OriginOfType(const TableDescriptor& table, const ColumnType& column)
   return column.empty ? "empty" : "inferred";
 }
 
-std::string TableJson(const std::string& prefix, const TableDescriptor& table) {
+std::string ViewJson(const View& view) {
+  return absl::StrCat(", \"view\": {\"job_id\": \"", view.job_id(), "\", ",
+                      JsonNumber("current", view.current()), ", \"age_ms\": ", view.age_ms(),
+                      ", \"warning\": ", JsonText(view.warning()), "}");
+}
+
+// `view` may be null.
+std::string TableJson(const std::string& prefix, const TableDescriptor& table,
+                      const View* view = nullptr) {
   std::vector<std::string> columns, pending;
   for (const ColumnType& column : VisibleColumns(table)) {
     columns.push_back(absl::StrCat("{\"name\": ", JsonText(column.name),
@@ -52,12 +62,13 @@ std::string TableJson(const std::string& prefix, const TableDescriptor& table) {
       ", \"format\": ", JsonText(table.layout.format),
       csv ? ", \"delimiter\": " + JsonText(std::string(1, table.layout.delimiter)) : "",
       ", \"incomplete\": [", absl::StrJoin(pending, ", "), "], \"columns\": [",
-      absl::StrJoin(columns, ", "), "]}");
+      absl::StrJoin(columns, ", "), "]", view != nullptr ? ViewJson(*view) : "", "}");
 }
 
-void PrintTable(const Context& context, const std::string& prefix, const TableDescriptor& table) {
+void PrintTable(const Context& context, const std::string& prefix, const TableDescriptor& table,
+                const View* view = nullptr) {
   if (context.json()) {
-    std::cout << TableJson(prefix, table) << "\n";
+    std::cout << TableJson(prefix, table, view) << "\n";
     return;
   }
   std::vector<std::pair<std::string, std::string>> fields = {
@@ -66,6 +77,10 @@ void PrintTable(const Context& context, const std::string& prefix, const TableDe
       {"format", Escape(table.layout.format)}};
   for (const std::string& operation : table.pending)
     fields.emplace_back("incomplete", Escape(operation));
+  if (view != nullptr) {
+    fields.emplace_back("view of job", absl::StrCat(view->job_id()));
+    fields.emplace_back("age", view->current() == 0 ? "unknown" : DurationText(view->age_ms()));
+  }
   std::vector<std::vector<std::string>> rows = {{"COLUMN", "TYPE", "ORIGIN"}};
   for (const ColumnType& column : VisibleColumns(table))
     rows.push_back({Escape(column.name), Escape(column.type), OriginOfType(table, column)});
@@ -137,7 +152,13 @@ void ShowTable(Context& context, const std::string& name) {
                   kNothing};
   }
   OrFail(CheckValid({{}, true, table->first, table->second}));
-  PrintTable(context, table->first, table->second);
+  std::vector<View> views = ListViews(context, PrefixRange(prefix));
+  std::erase_if(views, [&](const View& view) {
+    return view.dropped() != 0 || !table->first.starts_with(view.prefix());
+  });
+  PrintTable(context, table->first, table->second, views.empty() ? nullptr : views.data());
+  std::cout.flush();
+  WarnOfStaleViews(views);
 }
 
 void ChangeTypes(Context& context, const TableArgs& args) {

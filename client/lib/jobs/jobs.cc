@@ -76,6 +76,21 @@ class JobsImpl : public Jobs {
     return jobs;
   }
 
+  absl::StatusOr<std::vector<JobView>> Views(std::string_view prefix) override {
+    v1::ListViewsRequest request;
+    request.mutable_range()->set_start(std::string(prefix));
+    request.mutable_range()->set_end(PrefixEnd(std::string(prefix)));
+    auto response = client_->Call(&Stub::ListViews, request);
+    if (!response.ok()) return response.status();
+    std::vector<JobView> views;
+    for (const auto& view : response->views()) {
+      if (view.dropped() != 0) continue;
+      views.push_back({view.job_id(), view.prefix(), view.current(),
+                       std::chrono::milliseconds(view.age_ms()), view.warning()});
+    }
+    return views;
+  }
+
   absl::Status Cancel(uint64_t job, std::string_view reason) override {
     v1::CancelJobRequest request;
     request.set_job_id(job);

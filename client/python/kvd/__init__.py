@@ -11,8 +11,8 @@ from kvd._core.batch.job_spec import Code
 from kvd.errors import (
     Aborted, ClientClosed, ConditionFailed, Corruption, DiskFull, Error, FailedPrecondition,
     ForkError, HistoryDiscarded, InvalidArgument, JobFailed, LeaseLost, LimitExceeded, NotFound,
-    OutcomeUnknown, PermissionDenied, QuotaExceeded, Timeout, Unauthenticated, UniqueViolation,
-    WaitTimeout)
+    OutcomeUnknown, PermissionDenied, QuotaExceeded, ResultWarning, Timeout, Unauthenticated,
+    UniqueViolation, WaitTimeout)
 from kvd.model import (
     BatchResult, BulkResult, Change, Changes, Condition, Entry, Health, Index, JobStatus, Leader,
     LeaseInfo, Operation, OrderedKey, Page, QueueItem, QueueLength, Record, Verification)
@@ -25,8 +25,9 @@ __all__ = [
     "InvalidArgument", "Job", "JobFailed", "JobStatus", "Jobs", "Leader", "Lease", "LeaseInfo",
     "LeaseLost", "LimitExceeded", "Lock", "Mirror", "NotFound", "Operation", "OrderedKey",
     "OutcomeUnknown", "Page", "PermissionDenied", "Pipeline", "Queue", "QueueItem", "QueueLength",
-    "QuotaExceeded", "Record", "Scan", "SqlResult", "Timeout", "Transaction", "Unauthenticated",
-    "UniqueViolation", "Verification", "WaitTimeout", "Watcher", "Work", "aio", "connect", "tuples"]
+    "QuotaExceeded", "Record", "ResultWarning", "Scan", "SqlResult", "Timeout", "Transaction",
+    "Unauthenticated", "UniqueViolation", "Verification", "WaitTimeout", "Watcher", "Work", "aio",
+    "connect", "tuples"]
 
 # A program that has generated its own stubs can still import them from `kvd.v1`.
 __path__ = pkgutil.extend_path(__path__, __name__)

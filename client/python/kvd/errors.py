@@ -95,3 +95,7 @@ class ClientClosed(Error):
 
 class ForkError(Error):
     """The client cannot be used in this child process."""
+
+
+class ResultWarning(UserWarning):
+    """The result of a job may be wrong or outdated, for example because it read a stale view."""

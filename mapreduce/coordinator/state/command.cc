@@ -9,6 +9,7 @@ namespace {
 
 constexpr uint8_t kHasRun = 1 << 7;
 constexpr uint8_t kHasShares = 1 << 6;
+constexpr uint8_t kRecovers = 1 << 5;
 
 void TaskLayout(auto& io, Is<TaskId> auto& task) {
   io.Enum(task.phase, Phase::kMap, Phase::kReduce);
@@ -19,8 +20,11 @@ void TaskLayout(auto& io, Is<TaskId> auto& task) {
 void FieldsLayout(auto& io, Is<Command> auto& c) {
   switch (c.kind) {
     case CommandKind::kSubmit: io.Fixed64(c.nonce); return io(c.spec);
-    case CommandKind::kGrant:
-    case CommandKind::kStart: return io(c.at);
+    case CommandKind::kGrant: return io(c.at);
+    case CommandKind::kStart:
+      io(c.at);
+      if (io.Continues(!c.strings.empty())) io(c.strings);
+      return;
     case CommandKind::kPlan: return io(c.first, c.final, c.reducers, c.slices);
     case CommandKind::kSplitters: return io(c.strings);
     case CommandKind::kComplete:
@@ -101,8 +105,8 @@ absl::Status Validate(const Command& c) {
     case CommandKind::kEnd:
     case CommandKind::kToFiles: return AtMost("reason", kReasonBytesMax, c.text.size(), "bytes");
     case CommandKind::kSet: return Settings::Check(c.text, c.value);
+    case CommandKind::kStart: return AtMost("warnings", kWarningsMax, c.strings.size(), "warnings");
     case CommandKind::kGrant:
-    case CommandKind::kStart:
     case CommandKind::kTables:
     case CommandKind::kGraph:
     case CommandKind::kSwept:
@@ -115,7 +119,8 @@ std::string Encode(const Command& c) {
   std::string out;
   Writer w(&out);
   w.Byte(kCommandFormat);
-  w.Byte(static_cast<uint8_t>(c.kind) | (c.run != 0 ? kHasRun : 0) | (c.shares ? kHasShares : 0));
+  w.Byte(static_cast<uint8_t>(c.kind) | (c.run != 0 ? kHasRun : 0) | (c.shares ? kHasShares : 0) |
+         (c.recovers ? kRecovers : 0));
   w.Varint(c.job);
   if (c.run != 0) w.Varint(c.run);
   Encoder io(&w);
@@ -128,7 +133,8 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   Command c;
   uint8_t format = r.Byte();
   uint8_t kind = r.Byte();
-  c.kind = static_cast<CommandKind>(kind & ~(kHasRun | kHasShares));
+  c.kind = static_cast<CommandKind>(kind & ~(kHasRun | kHasShares | kRecovers));
+  c.recovers = (kind & kRecovers) != 0;
   c.shares = (kind & kHasShares) != 0;
   c.job = r.Id<JobId>();
   if ((kind & kHasRun) != 0) c.run = r.Varint();

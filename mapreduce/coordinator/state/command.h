@@ -2,7 +2,7 @@
 //
 //   command = kCommandFormat (1 B, apart from other machines' in the group) kind (1 B)
 //             job [run, if bit 7 of kind is set] fields-of-kind
-//   kind    = CommandKind (bits 0 to 5); bit 6: Command::shares
+//   kind    = CommandKind (bits 0 to 4); bit 5: Command::recovers; bit 6: Command::shares
 #pragma once
 
 #include <optional>
@@ -43,7 +43,7 @@ enum class CommandKind : uint8_t {
 struct Command {
   CommandKind kind = CommandKind::kForget;
   JobId job;                      // all but kSubmit, kGrant, kForget, kSet
-  uint64_t run = 0;               // Standing::runs when the command was made: later runs refuse it
+  uint64_t run = 0;               // Job::run() when the command was made: later runs refuse it
   JobSpec spec;                   // kSubmit
   uint64_t nonce = 0;             // kSubmit
   Timestamp at;                   // kGrant, kStart, kDecide, kRenew
@@ -52,18 +52,18 @@ struct Command {
   Graph graph;                    // kGraph
   // kTables, kGraph; kRenew if they have changed, from cluster version 8 on
   std::optional<std::vector<InputTable>> tables;
-  uint32_t first = 0;                  // kPlan
-  bool final = false;                  // kPlan
-  uint32_t reducers = 0;               // kPlan, if final
-  std::vector<Slice> slices;           // kPlan
-  std::vector<std::string> strings;    // kSplitters
-  TaskId task;                         // kComplete, kSkip, kCrashed
-  Output output;                       // kComplete
-  std::vector<BadRecord> skipped;      // kComplete: see AttemptResult::skipped
-  std::vector<AttemptId> attempts;     // kLost: all of `job`
-  BadRecord bad;                       // kSkip
-  Crash crash;                         // kCrashed
-  std::array<Repeats, 2> repeats;      // kDecide
+  uint32_t first = 0;                // kPlan
+  bool final = false;                // kPlan
+  uint32_t reducers = 0;             // kPlan, if final
+  std::vector<Slice> slices;         // kPlan
+  std::vector<std::string> strings;  // kSplitters; kStart: the warnings, from cluster version 22 on
+  TaskId task;                       // kComplete, kSkip, kCrashed
+  Output output;                     // kComplete
+  std::vector<BadRecord> skipped;    // kComplete: see AttemptResult::skipped
+  std::vector<AttemptId> attempts;   // kLost: all of `job`
+  BadRecord bad;                     // kSkip
+  Crash crash;                       // kCrashed
+  std::array<Repeats, 2> repeats;    // kDecide
   JobState state = JobState::kFailed;  // kEnd
   // kEnd, kToFiles: the reason; kDecide: the result, if it is INLINE; kSet: the setting
   std::string text;
@@ -71,6 +71,8 @@ struct Command {
   // The limits on open, running and retained jobs are shared among submitters. From cluster version
   // 17 on. It is part of the command, so that an old log is replayed by the old rules.
   bool shares = false;
+  // A continuous job survives a run that this command fails. From cluster version 22 on.
+  bool recovers = false;
 
   bool operator==(const Command&) const = default;
 };

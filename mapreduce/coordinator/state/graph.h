@@ -33,8 +33,9 @@ struct Stage {
   bool operator==(const Stage&) const = default;
 };
 
-// A tree: each stage is read by exactly one later stage, except for the last, whose outputs are the
-// job's. The map tasks of a job are numbered in the order of their stages, as are its reduce tasks.
+// Each stage is read by a later one, except for the last, whose outputs are the job's. From cluster
+// version 22 on, a stage may have several readers, if they need the same number of partitions.
+// The map tasks of a job are numbered in the order of their stages, as are its reduce tasks.
 struct Graph {
   std::vector<Stage> stages;
   std::string program;  // the code of the stages, opaque to the coordinator

@@ -61,7 +61,8 @@ absl::StatusOr<std::string> JobsMachine::Apply(std::string_view command, const P
   absl::Status valid = Validate(*decoded);
   if (!valid.ok()) return valid;
   Result result;
-  absl::Status handled = Handle(*decoded, {position.timestamp, records, decoded->shares}, &result);
+  absl::Status handled =
+      Handle(*decoded, {position.timestamp, records, decoded->shares, decoded->recovers}, &result);
   if (!handled.ok()) return handled;
   return Encode(result);
 }
@@ -78,7 +79,7 @@ absl::Status JobsMachine::Handle(const Command& command, const Context& context,
   }
   if (state_.Find(command.job) == nullptr) return NoJob(command.job);
   bool cancels = command.kind == CommandKind::kEnd && command.state == JobState::kCancelled;
-  if (!cancels && command.run != state_.Find(command.job)->job.standing.runs)
+  if (!cancels && command.run != state_.Find(command.job)->job.run())
     return absl::FailedPreconditionError("the command belongs to an earlier run of the job");
   result->job = command.job;
   return HandleJob(command, context, result);
@@ -105,11 +106,11 @@ absl::Status JobsMachine::HandleJob(const Command& command, const Context& conte
   }
 }
 
-absl::Status JobsMachine::CheckPrefix(const JobSpec& spec) const {
+absl::Status JobsMachine::CheckPrefix(const JobSpec& spec, JobId ignored) const {
   if (!spec.output.IsKeys()) return absl::OkStatus();
   for (const auto& [id, entry] : state_.jobs()) {
     const Destination& other = entry.spec->output;
-    if (IsOver(entry.job.state) || !other.IsKeys()) continue;
+    if (IsOver(entry.job.state) || !other.IsKeys() || id == ignored) continue;
     if (!PrefixesOverlap(spec.output.prefix, other.prefix)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("output.prefix ", Printable(spec.output.prefix), " is in use by job ",
@@ -131,15 +132,16 @@ absl::Status JobsMachine::CheckSubmit(const JobSpec& spec, const Context& contex
                                               ": history is retained from ",
                                               state_.ids().granted.value(), " onwards"));
   }
-  if (absl::Status open = CheckOpenJobs(state_, spec.submitter, context.shares); !open.ok())
-    return open;
-  return CheckPrefix(spec);
+  return CheckOpenJobs(state_, spec.submitter, context.shares);
 }
 
 absl::Status JobsMachine::Submit(const Command& command, const Context& context, Result* result) {
   result->job = state_.FindNonce(command.nonce);
   if (result->job) return absl::OkStatus();
   absl::Status valid = CheckSubmit(command.spec, context);
+  if (!valid.ok()) return valid;
+  const absl::StatusOr<JobId> view = ViewToDrop(command.spec);
+  valid = view.ok() ? CheckPrefix(command.spec, *view) : view.status();
   if (!valid.ok()) return valid;
   Ids ids = state_.ids();
   result->job = ids.next_job;
@@ -150,7 +152,11 @@ absl::Status JobsMachine::Submit(const Command& command, const Context& context,
   job.submitted = context.now;
   // History at a requested time is kept from now on, however long the job waits for its start.
   job.pin = command.spec.timestamp;
-  state_.Insert(result->job, command.spec, job, context.records);
+  JobSpec spec = command.spec;
+  // DROP MATERIALIZED VIEW IF EXISTS must not delete a table of the same name.
+  if (spec.output.drop == Dropped::kView) spec.output.replace_all = static_cast<bool>(*view);
+  if (*view) CancelView(*view, result->job, context);
+  state_.Insert(result->job, spec, job, context.records);
   return absl::OkStatus();
 }
 
@@ -180,6 +186,7 @@ absl::Status JobsMachine::Start(const Command& command, const Context& context, 
   Job job = entry.job;
   job.state = JobState::kRunning;
   job.started = context.now;
+  job.warnings = command.strings;
   // Clocks of the input's groups may be ahead: writes acknowledged before the start are below `at`.
   if (!job.pin) job.pin = std::max(context.now, command.at);
   result->at = job.pin;
@@ -217,6 +224,7 @@ absl::Status JobsMachine::Decide(const Command& command, const Context& context)
   job.has_result = entry.spec->output.kind == OutputKind::kInline;
   if (job.has_result) state_.PutResult(command.job, command.text, context.records);
   state_.Put(command.job, job, context.records);
+  if (entry.spec->output.drop == Dropped::kView) NoteDropped(command.job, command.at, context);
   return absl::OkStatus();
 }
 
@@ -231,8 +239,15 @@ absl::Status JobsMachine::EndJob(const Command& command, const Context& context)
   if (IsOver(job.state) || decided != (command.state == JobState::kDone)) {
     return IsIn(command.job, job.state, absl::StrCat("become ", ToAbsl(ToString(command.state))));
   }
-  Finish(command.job, command.state, command.text, context);
+  command.state == JobState::kFailed ? Fail(command.job, command.text, context)
+                                     : Finish(command.job, command.state, command.text, context);
   return absl::OkStatus();
+}
+
+void JobsMachine::Fail(JobId id, const std::string& reason, const Context& context) {
+  const Entry& entry = *state_.Find(id);
+  const bool survives = context.recovers && entry.spec->standing && entry.job.standing.runs > 0;
+  survives ? FailRun(id, reason, context) : Finish(id, JobState::kFailed, reason, context);
 }
 
 void JobsMachine::Finish(JobId id, JobState state, const std::string& reason,

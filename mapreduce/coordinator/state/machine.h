@@ -22,7 +22,8 @@ class JobsMachine : public RecordMachine {
   struct Context {
     Timestamp now;
     RecordSink* records;
-    bool shares;  // Command::shares
+    bool shares;    // Command::shares
+    bool recovers;  // Command::recovers
   };
 
   absl::Status Handle(const Command& command, const Context& context, Result* result);
@@ -30,7 +31,7 @@ class JobsMachine : public RecordMachine {
 
   absl::Status Submit(const Command& command, const Context& context, Result* result);
   absl::Status CheckSubmit(const JobSpec& spec, const Context& context) const;
-  absl::Status CheckPrefix(const JobSpec& spec) const;
+  absl::Status CheckPrefix(const JobSpec& spec, JobId ignored) const;
   void Grant(const Command& command, const Context& context, Result* result);
   absl::Status Start(const Command& command, const Context& context, Result* result);
   absl::Status ToFiles(const Command& command, const Context& context);
@@ -39,14 +40,24 @@ class JobsMachine : public RecordMachine {
   absl::Status Swept(const Command& command, const Context& context, Result* result);
   void Forget(const Context& context);
   void Finish(JobId id, JobState state, const std::string& reason, const Context& context);
+  // Ends the job, or only the current run of a continuous job that has published an output.
+  void Fail(JobId id, const std::string& reason, const Context& context);
 
   // RESOURCE_EXHAUSTED if the job may not run yet.
   absl::Status CheckRoom(const JobSpec& spec, const Context& context) const;
 
   // machine_standing.cc
   void EndRun(const Command& command, const Context& context);
+  void FailRun(JobId id, const std::string& reason, const Context& context);
+  void DiscardPlan(JobId id, const Context& context, Job* job);
   absl::Status Renew(const Command& command, const Context& context);
   void ResetTasks(const Command& command, const Context& context, Job* job);
+
+  // machine_drop.cc
+  // The continuous job that a DROP statement cancels; 0: none. Fails if the statement is refused.
+  absl::StatusOr<JobId> ViewToDrop(const JobSpec& spec) const;
+  void CancelView(JobId view, JobId drop, const Context& context);
+  void NoteDropped(JobId drop, Timestamp at, const Context& context);
 
   // machine_tasks.cc
   absl::Status SetTables(const Command& command, const Context& context);

@@ -7,6 +7,11 @@
 namespace kvd::jobs {
 namespace {
 
+// Without a change of its input, a failed run is repeated after this time, or after
+// kRetryAfterRuns times its own duration if that is longer.
+constexpr uint64_t kRetryAfterMs = 30'000;
+constexpr uint64_t kRetryAfterRuns = 10;
+
 // Whether a slice has grown so much that the input should be cut anew. That maps everything again,
 // so it waits for a growth of 5 % of the whole input.
 bool HasOutgrownPlan(const Entry& entry) {
@@ -37,7 +42,36 @@ void JobsMachine::EndRun(const Command& command, const Context& context) {
   job.standing.renewed = context.now;
   job.standing.current = job.pin;
   job.standing.took_ms = MillisOf(context.now) - MillisOf(job.started);
+  job.standing.failure.clear();
   state_.Put(command.job, job, context.records);
+}
+
+// Keeps Standing::renewed, by which the leader finds the rows that the run has staged, and the
+// finished map outputs, which the next run can use.
+void JobsMachine::FailRun(JobId id, const std::string& reason, const Context& context) {
+  Job job = state_.Find(id)->job;
+  if (!job.planned || job.IsResting()) DiscardPlan(id, context, &job);
+  if (job.IsResting()) {
+    // The leader cannot read the input's descriptors, so no renewal would release the history.
+    job.pin = std::max(job.pin, context.now);
+    job.standing.retry_at = context.now;
+  } else {
+    const uint64_t now_ms = MillisOf(context.now), took_ms = now_ms - MillisOf(job.started);
+    job.standing.retry_at =
+        TimestampFromMillis(now_ms + std::max(kRetryAfterMs, kRetryAfterRuns * took_ms));
+  }
+  job.state = JobState::kPending;
+  ++job.standing.failures;
+  job.standing.failure = reason.empty() ? "unknown error" : reason.substr(0, kReasonBytesMax);
+  state_.Put(id, job, context.records);
+}
+
+void JobsMachine::DiscardPlan(JobId id, const Context& context, Job* job) {
+  for (Phase phase : {Phase::kMap, Phase::kReduce})
+    state_.EraseTasks(id, phase, 0, context.records);
+  job->planned = job->split = false;
+  job->bad_count = job->maps = job->reducers = 0;
+  job->splitters.clear();
 }
 
 absl::Status JobsMachine::Renew(const Command& command, const Context& context) {
@@ -49,7 +83,7 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
   job.pin = command.at;
   job.standing.renewed = context.now;
   if (command.changed.empty() && !command.tables) {
-    job.standing.current = job.pin;
+    if (job.standing.failure.empty()) job.standing.current = job.pin;
     state_.Put(command.job, job, context.records);
     return absl::OkStatus();
   }
@@ -60,12 +94,8 @@ absl::Status JobsMachine::Renew(const Command& command, const Context& context) 
   job.standing.fence = command.value;
   PutTables(command, context);
   // The outputs of earlier maps were read by other descriptors.
-  if (command.tables || HasOutgrownPlan(entry)) {
-    for (Phase phase : {Phase::kMap, Phase::kReduce})
-      state_.EraseTasks(command.job, phase, 0, context.records);
-    job.planned = job.split = false;
-    job.bad_count = job.maps = job.reducers = 0;
-    job.splitters.clear();
+  if (command.tables || !job.planned || HasOutgrownPlan(entry)) {
+    DiscardPlan(command.job, context, &job);
   } else {
     ResetTasks(command, context, &job);
   }

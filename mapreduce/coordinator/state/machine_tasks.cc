@@ -188,10 +188,10 @@ absl::Status JobsMachine::Complete(const Command& command, const Context& contex
   if (!valid.ok()) return valid;
   // Reduce tasks may have read the earlier output.
   if (known.output && known.output->hash != command.output.hash) {
-    Finish(command.job, JobState::kFailed,
-           absl::StrCat(ToString(command.task),
-                        " left other bytes when it was run again: the job's code is not pure"),
-           context);
+    Fail(command.job,
+         absl::StrCat(ToString(command.task),
+                      " left other bytes when it was run again: the job's code is not pure"),
+         context);
     return absl::OkStatus();
   }
   Task task = known;
@@ -219,8 +219,8 @@ absl::Status JobsMachine::Lost(const Command& command, const Context& context) {
     ++task.losses;
     state_.Put(command.job, attempt.task, task, context.records);
     if (task.losses <= kLossesMax) continue;
-    Finish(
-        command.job, JobState::kFailed,
+    Fail(
+        command.job,
         absl::StrCat("the output of ", ToString(attempt.task), " was lost ", task.losses, " times"),
         context);
     return absl::OkStatus();
@@ -236,7 +236,7 @@ bool JobsMachine::AddSkipped(JobId id, const TaskId& name, const std::vector<Bad
   uint64_t most = entry.spec->limits.bad_records;
   for (const BadRecord& bad : records) {
     if (job.bad_count >= most) {
-      Finish(id, JobState::kFailed, ExplainBadRecord(entry, name, bad), context);
+      Fail(id, ExplainBadRecord(entry, name, bad), context);
       return false;
     }
     ++job.bad_count;
@@ -275,6 +275,7 @@ absl::Status JobsMachine::Crashed(const Command& command, const Context& context
   task.crashes.push_back(command.crash);
   state_.Put(command.job, command.task, task, context.records);
   if (task.crashes.size() < kCrashesMax || !command.crash.blamed) return absl::OkStatus();
+  // A continuous job ends too: each further run would crash stores again.
   Finish(command.job, JobState::kFailed, ExplainCrashes(command.job, **entry, command.task, task),
          context);
   return absl::OkStatus();

@@ -61,12 +61,15 @@ void Layout(auto& io, Is<Job> auto& job) {
   io(job.input_bytes, job.map_bytes, job.output_records, job.output_bytes);
   io(job.repeats[0], job.repeats[1]);
   auto& standing = job.standing;
-  if (!io.Continues(standing.runs > 0)) return;
+  const bool extended = standing.failures > 0 || standing.dropped_by || !job.warnings.empty();
+  if (!io.Continues(standing.runs > 0 || extended)) return;
   io(standing.runs);
-  io.Require(standing.runs > 0);
   io.Varint(standing.renewed);
   io.Varint(standing.current);
   io(standing.fence, standing.kept, standing.took_ms);
+  if (!io.Continues(extended)) return io.Require(standing.runs > 0);
+  io(standing.failures, standing.failure, standing.retry_at, standing.dropped_by, standing.dropped);
+  io(job.warnings);
 }
 
 void Layout(auto& io, Is<Task> auto& task) {

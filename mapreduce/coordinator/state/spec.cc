@@ -107,6 +107,8 @@ absl::Status CheckInputs(const JobSpec& spec) {
 
 absl::Status CheckOutput(const JobSpec& spec) {
   const Destination& output = spec.output;
+  if (output.drop != Dropped::kNothing && (!spec.query || !output.IsKeys() || spec.standing))
+    return Invalid("output.drop", "requires a DROP statement, as PrepareQuery returns it");
   if (spec.standing && !output.IsKeys())
     return Invalid("standing", "requires an output in keys (kvctl: --output prefix:P)");
   if (spec.standing && spec.timestamp)
@@ -221,6 +223,12 @@ JobLimits Effective(const JobLimits& limits, const Settings& s) {
 absl::Status TwoRowsError(std::string_view key) {
   return absl::InvalidArgumentError(absl::StrCat("there are two rows for key ", Printable(key),
                                                  ": an output in keys has one row for each key"));
+}
+
+absl::Status NoViewError(std::string_view prefix) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(Printable(prefix), " is not a materialized view: no continuous job maintains ",
+                   "it. DROP TABLE drops a table, or a view whose job has ended"));
 }
 
 bool IsDirect(const JobSpec& spec) {

@@ -56,12 +56,17 @@ enum class OutputKind : uint8_t {
   kInline = 5,
 };
 
+enum class Dropped : uint8_t { kNothing = 0, kTable = 1, kView = 2 };
+
 struct Destination {
   OutputKind kind = OutputKind::kInline;
   std::string prefix;  // of kReplace and kMerge
   // Of kReplace: keys under the prefix that no job has written are replaced too. See
   // JobSpec::version_2.
   bool replace_all = false;
+  // Of a DROP statement, whose output has no rows and no descriptor. From cluster version 22 on.
+  Dropped drop = Dropped::kNothing;
+  bool if_exists = false;
 
   bool IsKeys() const { return kind <= OutputKind::kMerge; }
   bool IsFiles() const { return kind == OutputKind::kJsonLines || kind == OutputKind::kCsv; }
@@ -180,5 +185,7 @@ inline constexpr uint64_t kTaskMemoryMin = 1 << 20;
 
 // What a job ends with whose output is in keys and has two rows for one.
 absl::Status TwoRowsError(std::string_view key);
+// The error of DROP MATERIALIZED VIEW for a prefix that no continuous job maintains.
+absl::Status NoViewError(std::string_view prefix);
 
 }  // namespace kvd::jobs

@@ -31,18 +31,24 @@ absl::Status ValidateStage(const Stage& stage, size_t number, const JobSpec& spe
                                            ", which is not a range of the job's inputs"));
 }
 
-absl::Status ValidateTree(const std::vector<Stage>& stages) {
-  std::vector<uint32_t> readers(stages.size());
+absl::Status ValidateEdges(const std::vector<Stage>& stages) {
+  std::vector<uint32_t> partitions(stages.size());  // 0: no stage reads it
   for (size_t i = 0; i < stages.size(); ++i) {
-    for (uint32_t source : SourceStages(stages[i])) {
+    const std::vector<uint32_t> sources = SourceStages(stages[i]);
+    for (size_t k = 0; k < sources.size(); ++k) {
+      const uint32_t source = sources[k];
       if (source >= i)
         return InvalidStage(i, absl::StrCat("reads stage ", source, ", which does not precede it"));
-      ++readers[source];
+      if (std::ranges::count(sources, source) > 1)
+        return InvalidStage(i, absl::StrCat("reads stage ", source, " twice"));
+      const uint32_t wanted = k < stages[i].inputs.size() ? std::max(stages[i].tasks, 1U) : 1;
+      if (partitions[source] != 0 && partitions[source] != wanted)
+        return InvalidStage(source, "has readers that need different numbers of partitions");
+      partitions[source] = wanted;
     }
   }
   for (size_t i = 0; i + 1 < stages.size(); ++i) {
-    if (readers[i] != 1)
-      return InvalidStage(i, absl::StrCat("is read ", readers[i], " times instead of once"));
+    if (partitions[i] == 0) return InvalidStage(i, "is not read");
   }
   return absl::OkStatus();
 }
@@ -70,7 +76,7 @@ absl::Status ValidateGraph(const Graph& graph, const JobSpec& spec) {
     return absl::InvalidArgumentError(absl::StrCat("the query's plan has ", graph.columns.size(),
                                                    " columns and ", graph.types.size(), " types"));
   }
-  absl::Status status = ValidateTree(graph.stages);
+  absl::Status status = ValidateEdges(graph.stages);
   for (size_t i = 0; i < stages; ++i) status.Update(ValidateStage(graph.stages[i], i, spec));
   if (spec.standing) status.Update(ValidateContinuous(graph.stages));
   if (!status.ok()) return status;

@@ -10,9 +10,12 @@ namespace kvd::jobs {
 namespace {
 
 // A client may still be reading a query's files. A failed continuous job is the only record that
-// its output is stale.
+// its output is stale. The undo of a DROP needs the definition of the view.
 bool OutlastsHistory(const Entry& entry, Timestamp now) {
   constexpr uint64_t kResultFilesMs = 3'600'000;
+  constexpr uint64_t kDroppedViewMs = 24 * kResultFilesMs;
+  if (entry.job.standing.dropped_by)
+    return MillisOf(now) <= MillisOf(entry.job.ended) + kDroppedViewMs;
   if (entry.job.state == JobState::kFailed) return entry.job.standing.runs > 0;
   return entry.job.state == JobState::kDone && entry.spec->query && entry.spec->output.IsFiles() &&
          MillisOf(now) <= MillisOf(entry.job.ended) + kResultFilesMs;

@@ -71,7 +71,8 @@ void CheckJob(const Entry& entry, const Ids& ids) {
   bool reads = open && job.state != JobState::kPublishing;
   KVD_CHECK(!reads || !job.pin || ids.granted <= job.pin);
   if (job.IsResting()) {
-    KVD_CHECK(entry.spec->standing && job.planned && job.standing.current == job.pin);
+    KVD_CHECK(entry.spec->standing && job.standing.current <= job.pin);
+    KVD_CHECK(!job.standing.failure.empty() || (job.planned && job.standing.current == job.pin));
   } else if (job.state == JobState::kPending) {
     KVD_CHECK(!job.started && !job.planned && entry.maps.empty());
     KVD_CHECK(job.pin == entry.spec->timestamp);

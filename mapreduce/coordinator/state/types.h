@@ -156,6 +156,12 @@ struct Standing {
   uint64_t fence = 0;    // attempts up to this number belong to earlier runs
   uint32_t kept = 0;     // map outputs that the latest run took from earlier runs
   uint64_t took_ms = 0;  // of the last published run
+  // The remaining fields are written from cluster version 22 on.
+  uint64_t failures = 0;  // runs that have failed
+  std::string failure;    // the error of the last run; empty if that run was published
+  Timestamp retry_at;     // a failed run is repeated at this time, even if no input has changed
+  JobId dropped_by;       // the DROP statement that has cancelled the job
+  Timestamp dropped;      // the commit timestamp of that statement
 
   bool operator==(const Standing&) const = default;
 };
@@ -187,15 +193,19 @@ struct Job {
   uint64_t output_bytes = 0;
   bool has_result = false;  // there is a result record
   Standing standing;
+  std::vector<std::string> warnings;  // about its input at the start; from cluster version 22 on
 
   // Whether it is a standing job between two runs.
   bool IsResting() const { return state == JobState::kPending && standing.runs > 0; }
+  // The number of the current run, from 0.
+  uint64_t run() const { return standing.runs + standing.failures; }
   Timestamp run_submitted() const { return standing.runs > 0 ? standing.renewed : submitted; }
   bool operator==(const Job&) const = default;
 };
 
 // Bad records that are listed for a job.
 inline constexpr size_t kBadRecordsListed = 100;
+inline constexpr size_t kWarningsMax = 10;
 // A task whose output was lost more often than this fails its job.
 inline constexpr uint32_t kLossesMax = 20;
 // A task whose attempts crashed so many processes fails its job.

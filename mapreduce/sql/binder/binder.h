@@ -17,7 +17,7 @@
 
 namespace kvd::sql {
 
-// Tables and subqueries of a statement, counting a WITH query at each use.
+// Tables and subqueries of a statement, counting a WITH query each time that it is computed.
 inline constexpr int kRelationsMax = 200;
 inline constexpr size_t kResultColumnsMax = 1'600;
 
@@ -26,6 +26,7 @@ struct BinderOptions {
   int64_t now = 0;
   bool continuous = false;  // the query is a materialized view
   bool allow_missing = false;
+  bool shares = false;  // a WITH query may be computed once for all its uses
 };
 
 class Binder {
@@ -41,6 +42,7 @@ class Binder {
 
   // The result is meaningless if the diagnostics have an error. The only call.
   LogicalQuery Bind(const Syntax& select);
+  const std::vector<absl::TimeZone>& used_zones() const { return typing_.used_zones(); }
 
  private:
   // A join with a subquery, still without its left input.
@@ -73,6 +75,7 @@ class Binder {
     // For each value: the quoted literal or NULL that it is, to which a UNION gives a type; or
     // null.
     Expressions literals;
+    std::vector<uint32_t> group_key = {};  // see LogicalQuery
   };
   // A subquery in an expression.
   struct Subquery {
@@ -84,6 +87,8 @@ class Binder {
     const Syntax* definition;
     size_t visible;  // the number of common tables before it
     const Place* outer;
+    int uses = 0;  // of its name in the statement that defines it
+    std::shared_ptr<From> shared = std::make_shared<From>();  // has columns once it is shared
   };
   using GroupingSet = std::set<size_t>;  // indexes of keys
   struct Clauses;
@@ -129,7 +134,6 @@ class Binder {
   // binder_from.cc
   From BindFromList(const Syntax& list, const Place* outer);
   From BindFromItem(const Syntax& item, const Place* outer);
-  From BindName(const Syntax& name);
   From BindTable(const Syntax& at, const std::string& prefix, bool pairs);
   From BindScan(const std::string& prefix, ScanSource source);
   From BindCollection(const Syntax& at, const std::string& records);
@@ -137,6 +141,12 @@ class Binder {
   From BindTableFunction(const Syntax& range, const Place* outer);
   void Rename(const Syntax& at, const std::string& table, const Syntax& names, Scope* scope);
   bool CountRelation(const Syntax& at);
+
+  // binder_with.cc
+  void DefineCommonTables(const Syntax& select, const Place* outer);
+  From BindName(const Syntax& name);
+  From BindCommonTable(const CommonTable& table);
+  From UseShared(const From& shared);
 
   // binder_joins.cc
   From BindJoin(const Syntax& join, const Place* outer);
@@ -204,6 +214,7 @@ class Binder {
   Typing typing_;
   ColumnCatalog catalog_;
   std::vector<CommonTable> common_tables_;
+  ColumnSet starred_;
   int relations_ = 0;
   int tables_ = 0;
   size_t parameters_used_ = 0;  // the highest number
@@ -217,6 +228,7 @@ struct Binder::Clauses {
   PendingJoins input_joins;   // below the grouping
   PendingJoins output_joins;  // above it
   Expressions keys;
+  Expressions grouped;  // the values of `keys` in the groups
   std::vector<GroupingSet> sets;
   ExpressionPtr having;  // may be null
   std::optional<Unnesting> expansion;

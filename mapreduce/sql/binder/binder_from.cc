@@ -81,25 +81,10 @@ void Binder::Rename(const Syntax& at, const std::string& table, const Syntax& na
                                      aliases.size(), " names are specified"));
 }
 
-Binder::From Binder::BindName(const Syntax& name) {
-  auto found = std::find_if(common_tables_.rbegin(), common_tables_.rend(), [&](const auto& table) {
-    return !name["schemaname"] && (*table.definition)["ctename"].text == name["relname"].text;
-  });
-  if (found == common_tables_.rend())
-    return BindTable(name, PrefixOfName(name, diagnostics_), /*pairs=*/false);
-  CommonTable table = *found;
-  std::vector<CommonTable> all = common_tables_;
-  common_tables_.resize(table.visible);
-  From from = BindDerived((*table.definition)["ctequery"], table.outer);
-  common_tables_ = std::move(all);
-  Rename(*table.definition, name["relname"].text, (*table.definition)["aliascolnames"],
-         &from.scope);
-  return from;
-}
-
 Binder::From Binder::BindTable(const Syntax& at, const std::string& prefix, bool pairs) {
   if (++tables_ > 1 && options_.continuous)
-    diagnostics_.Refuse(at, "a materialized view that reads several tables", "use CREATE TABLE AS");
+    diagnostics_.Refuse(at, "a materialized view with more than one table reference",
+                        "use CREATE TABLE AS");
   if (auto records = RecordsOfCollection(prefix, parts_); records && !pairs) {
     if (std::ranges::count(parts_, prefix, &TablePart::prefix) != 0) {
       diagnostics_.Fail(at,

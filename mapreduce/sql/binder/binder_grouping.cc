@@ -165,7 +165,7 @@ Expressions Binder::GroupBySets(Clauses* clauses) {
 
 void Binder::ApplyGrouping(const Syntax& select, Clauses* clauses) {
   const RelationPtr input = clauses->selected.relation;
-  const Expressions grouped = GroupBySets(clauses);
+  const Expressions& grouped = clauses->grouped = GroupBySets(clauses);
   const char* clause = "targetList";
   auto rewrite = [&](ExpressionPtr& expression) {
     auto key = std::ranges::find(clauses->keys, expression);

@@ -8,6 +8,20 @@
 #include "mapreduce/sql/logical/rewrites.h"
 
 namespace kvd::sql {
+namespace {
+
+// Empty unless `list` has each of `wanted`.
+std::vector<uint32_t> PositionsOfAll(const Expressions& wanted, const Expressions& list) {
+  std::vector<uint32_t> positions;
+  for (const ExpressionPtr& item : wanted) {
+    positions.push_back(static_cast<uint32_t>(IndexOfSame(list, *item)));
+    if (positions.back() == list.size()) return {};
+  }
+  return positions;
+}
+
+}  // namespace
+
 LogicalQuery Binder::Bind(const Syntax& select) {
   Selected selected = BindSelect(select, nullptr);
   if (selected.values.empty()) diagnostics_.Fail(select, "the query selects no column");
@@ -17,7 +31,9 @@ LogicalQuery Binder::Bind(const Syntax& select) {
         select, absl::StrCat(query_.parameters.size(), " parameters are given, but the query uses ",
                              parameters_used_));
   }
-  LogicalQuery query{std::move(catalog_), selected.relation, {}, std::move(selected.names)};
+  LogicalQuery query{
+      std::move(catalog_),           selected.relation,  {}, std::move(selected.names),
+      std::move(selected.group_key), std::move(starred_)};
   for (const ExpressionPtr& value : selected.values) query.columns.push_back(value->number);
   return query;
 }
@@ -46,8 +62,7 @@ bool Binder::CheckClauses(const Syntax& select) {
 Binder::Selected Binder::BindSelect(const Syntax& select, const Place* outer) {
   if (!CheckClauses(select)) return {};
   const size_t outer_tables = common_tables_.size();
-  for (const Syntax& table : select["withClause"]["ctes"].children)
-    common_tables_.push_back({&table, common_tables_.size(), outer});
+  DefineCommonTables(select, outer);
   Selected selected;
   if (select["rarg"] || select["valuesLists"]) {
     selected =
@@ -98,6 +113,8 @@ Binder::Selected Binder::BindSimpleSelect(const Syntax& select, const Place* out
     clauses.expansion->input = selected.relation;
     selected.relation = MakeRelation(*std::move(clauses.expansion));
   }
+  if (clauses.sets.size() == 1 && !clauses.expansion && clauses.ordering.keys.empty())
+    selected.group_key = PositionsOfAll(clauses.grouped, selected.values);
   if (select["distinctClause"]) ApplyDistinct(select, &clauses);
   return Finish(std::move(selected), std::move(clauses.ordering));
 }
@@ -134,6 +151,7 @@ void Binder::BindTargets(const Syntax& targets, const Place& place, Selected* se
         diagnostics_.Fail(node,
                           table.empty() ? "SELECT * needs FROM" : place.scope->Missing(table, ""));
       for (const ScopeColumn& column : place.scope->Expand(table)) {
+        AddColumns(*column.value, &starred_);
         selected->values.push_back(column.value);
         selected->names.push_back(column.name);
       }

@@ -37,7 +37,7 @@ constexpr auto kUnsupported = std::to_array<Unsupported>({
     {"CreateStmt", "CREATE TABLE without AS", "kvctl import creates a table"},
     {"ViewStmt", "CREATE VIEW", "use WITH or CREATE MATERIALIZED VIEW"},
     {"IndexStmt", "CREATE INDEX"},
-    {"DropStmt", "DROP", "delete the table's prefix; for a view, cancel its job first"},
+    {"DropStmt", "this DROP", "only tables and materialized views exist"},
     {"TruncateStmt", "TRUNCATE", "delete the table's prefix"},
     {"RefreshMatViewStmt", "REFRESH", "a materialized view is updated continuously"},
     {"VariableSetStmt", "SET", "the time zone is an option of the query"},

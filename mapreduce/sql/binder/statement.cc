@@ -20,9 +20,26 @@ void CheckCreate(const Syntax& create, Diagnostics& diagnostics) {
     diagnostics.Refuse(into, "a storage option of a table");
 }
 
+StatementParts SplitDrop(const Syntax& drop, Diagnostics& diagnostics) {
+  const std::string& kind = drop["removeType"].text;
+  const std::vector<Syntax>& names = drop["objects"].children;
+  const bool view = kind == "OBJECT_MATVIEW";
+  if (kind == "OBJECT_VIEW") diagnostics.Refuse(drop, "DROP VIEW", "use DROP MATERIALIZED VIEW");
+  if (!view && kind != "OBJECT_TABLE") diagnostics.RefuseNode(drop);
+  if (names.size() != 1) diagnostics.Refuse(drop, "DROP of several objects", "drop one at a time");
+  if (drop["behavior"].text == "DROP_CASCADE")
+    diagnostics.Refuse(drop, "CASCADE", "drop the views that read the table first");
+  return {.select = &drop[""],
+          .target = names.empty() ? &drop[""] : names.data(),
+          .view = view,
+          .drop = true,
+          .if_exists = drop["missing_ok"].present};
+}
+
 }  // namespace
 
 StatementParts SplitStatement(const Syntax& statement, Diagnostics& diagnostics) {
+  if (statement.kind == "DropStmt") return SplitDrop(statement, diagnostics);
   StatementParts parts{&statement};
   if (statement.kind == "ExplainStmt") {
     for (const Syntax& option : statement["options"].children)

@@ -1,4 +1,4 @@
-// The statements that contain a SELECT: EXPLAIN, CREATE TABLE AS and CREATE MATERIALIZED VIEW.
+// The statements around a SELECT (EXPLAIN, CREATE TABLE AS, CREATE MATERIALIZED VIEW), and DROP.
 #pragma once
 
 #include <string>
@@ -11,8 +11,10 @@ namespace kvd::sql {
 struct StatementParts {
   const Syntax* select = nullptr;
   bool explain = false;
-  const Syntax* target = nullptr;  // the RangeVar to create; null for a SELECT
+  const Syntax* target = nullptr;  // the name to create or drop; null for a SELECT
   bool view = false;
+  bool drop = false;  // of `target`; `select` is then an empty node
+  bool if_exists = false;
   std::vector<std::string> column_names;  // of the target's first columns
 };
 

@@ -48,6 +48,13 @@ class PrefixFinder {
   std::set<std::string> prefixes_;
 };
 
+ScanColumn::Doubt DoubtOf(const ColumnType& column, bool is_json) {
+  if (column.declared) return ScanColumn::Doubt::kNone;
+  if (column.type == "date" || column.type == "timestamp") return ScanColumn::Doubt::kCut;
+  const bool text = column.empty || (is_json && column.type == "text");
+  return text ? ScanColumn::Doubt::kText : ScanColumn::Doubt::kNone;
+}
+
 // A column without any value has no type yet.
 std::vector<ScanColumn> ColumnsOf(const TableDescriptor& descriptor) {
   std::vector<ScanColumn> columns;
@@ -63,6 +70,7 @@ std::vector<ScanColumn> ColumnsOf(const TableDescriptor& descriptor) {
     if (is_json) columns.push_back({known.name});
     if (i >= columns.size() || columns[i].name != known.name) continue;
     columns[i].type = known.empty ? Type::kUnknown : FindType(known.type).value_or(Type::kText);
+    columns[i].doubt = DoubtOf(known, is_json);
   }
   return columns;
 }
@@ -111,6 +119,11 @@ void AddPart(const TablePart& part, ScanSource* source) {
     Type type = TypeForBoth(same->type, column.type);
     bool differ = same->type != column.type && std::min(same->type, column.type) != Type::kUnknown;
     same->untyped |= column.untyped || (differ && type == Type::kText);
+    if (same->type == Type::kUnknown) {
+      same->doubt = column.doubt;
+    } else if (column.type != Type::kUnknown && same->doubt != column.doubt) {
+      same->doubt = ScanColumn::Doubt::kNone;
+    }
     same->type = type;
   }
 }
@@ -118,9 +131,11 @@ void AddPart(const TablePart& part, ScanSource* source) {
 }  // namespace
 
 std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics) {
+  std::vector<std::string> parts = name["items"].Strings();
+  for (const char* field : {"catalogname", "schemaname", "relname"})
+    parts.push_back(name[field].text);
   std::string prefix;
-  for (const char* field : {"catalogname", "schemaname", "relname"}) {
-    const std::string& part = name[field].text;
+  for (const std::string& part : parts) {
     if (part.empty()) continue;
     if (part.size() > kSqlNameBytesMax) {
       diagnostics.Fail(name, absl::StrCat("the table name has more than ", kSqlNameBytesMax,

@@ -14,7 +14,7 @@
 
 namespace kvd::sql {
 
-// The prefix of a RangeVar.
+// The prefix of a RangeVar, or of the List that names the object of a DROP.
 std::string PrefixOfName(const Syntax& name, Diagnostics& diagnostics);
 
 struct PrefixCall {

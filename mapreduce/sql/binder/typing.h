@@ -19,7 +19,13 @@ class Typing {
   Typing(Diagnostics* diagnostics, absl::TimeZone zone, int64_t now) : diagnostics_(*diagnostics) {
     context_.zone = zone;
     context_.now = now;
+    context_.used_zones = &used_zones_;
   }
+  Typing(const Typing&) = delete;
+  Typing& operator=(const Typing&) = delete;
+
+  // The named time zones with which constants were computed.
+  const std::vector<absl::TimeZone>& used_zones() const { return used_zones_; }
 
   // An explicit cast.
   ExpressionPtr Cast(const Syntax& at, const ExpressionPtr& operand, Type type);
@@ -50,6 +56,7 @@ class Typing {
   ExpressionPtr Fold(const Syntax& at, ExpressionPtr expression);
 
   Diagnostics& diagnostics_;
+  std::vector<absl::TimeZone> used_zones_;
   Context context_;
   std::map<uint32_t, std::string> untyped_;  // names by column
 };

@@ -24,6 +24,9 @@ JoinMatcher::JoinMatcher(const Join& join, const TaskContext& task, Consumer* ne
 }
 
 void JoinMatcher::Begin(const Batch& left) {
+  // An error may have left pairs of the previous batch.
+  pairs_.Truncate(0);
+  left_of_pair_.clear();
   left_ = left;
   matched_.assign(left.rows, Value::Boolean(false));
 }

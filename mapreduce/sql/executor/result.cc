@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/shuffle_file.h"
+#include "mapreduce/sql/executor/group_row_key.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/base/limits.h"
 
@@ -23,6 +24,22 @@ void AppendCsvText(std::string_view text, std::string* out) {
   out->push_back('"');
 }
 
+absl::Status FormatResultRow(const ResultSink& sink, const Batch& batch, size_t row,
+                             const Context& context, std::string* out) {
+  out->clear();
+  for (size_t i = 0; i < sink.types.size() && out->size() <= kValueBytesMax; ++i) {
+    if (i > 0) out->push_back(',');
+    const Value& value = batch.columns[i][row];
+    Type type = sink.types[i];
+    if (value.is_null()) continue;
+    bool is_text = type == Type::kText || type == Type::kJson;
+    is_text ? AppendCsvText(value.bytes(), out) : AppendText(type, value, context, out);
+  }
+  if (out->size() <= kValueBytesMax) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("a row of the result exceeds ", kValueBytesMax, " bytes, the limit of a value"));
+}
+
 class ResultWriter final : public OutputConsumer {
  public:
   ResultWriter(const ResultSink& sink, const TaskContext& task,
@@ -35,16 +52,9 @@ class ResultWriter final : public OutputConsumer {
 
   absl::Status Push(const Batch& batch) override {
     for (size_t row = 0; row < batch.rows; ++row) {
-      row_.clear();
-      for (size_t i = 0; i < sink_.types.size() && row_.size() <= kValueBytesMax; ++i) {
-        if (i > 0) row_.push_back(',');
-        const Value& value = batch.columns[i][row];
-        Type type = sink_.types[i];
-        if (value.is_null()) continue;
-        bool is_text = type == Type::kText || type == Type::kJson;
-        is_text ? AppendCsvText(value.bytes(), &row_) : AppendText(type, value, context_, &row_);
-      }
-      if (absl::Status status = Write(); !status.ok()) return status;
+      absl::Status status = FormatResultRow(sink_, batch, row, context_, &row_);
+      if (status.ok()) status = Write();
+      if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
@@ -53,10 +63,6 @@ class ResultWriter final : public OutputConsumer {
 
  private:
   absl::Status Write() {
-    if (row_.size() > kValueBytesMax) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "a row of the result exceeds ", kValueBytesMax, " bytes, the limit of a value"));
-    }
     bytes_ += key_.size() + row_.size();
     if (bytes_ > output_.output_bytes) {
       return absl::ResourceExhaustedError(absl::StrCat(
@@ -75,6 +81,47 @@ class ResultWriter final : public OutputConsumer {
   uint64_t bytes_ = 0;
 };
 
+// Equal numbers, such as 2.5 and 2.50, are one group, and so must have one key.
+void NormalizeNumber(Type type, std::string* text) {
+  if (type == Type::kDouble && *text == "-0") *text = "0";
+  if (type != Type::kNumeric || text->find('.') == text->npos) return;
+  text->resize(text->find_last_not_of('0') + 1);
+  if (text->ends_with('.')) text->pop_back();
+}
+
+class KeyedResultWriter final : public OutputConsumer {
+ public:
+  KeyedResultWriter(const KeyedResultSink& sink, const TaskContext& task,
+                    std::unique_ptr<mapreduce::MapOutput> output)
+      : sink_(sink), context_(task.NewContext()), output_(std::move(output)) {}
+
+  absl::Status Push(const Batch& batch) override {
+    absl::Status status;
+    for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
+      parts_.clear();
+      for (uint32_t column : sink_.key) {
+        const Value& value = batch.columns[column][row];
+        std::optional<std::string>& part = parts_.emplace_back();
+        if (value.is_null()) continue;
+        AppendText(sink_.result.types[column], value, context_, &part.emplace());
+        NormalizeNumber(sink_.result.types[column], &*part);
+      }
+      status = FormatResultRow(sink_.result, batch, row, context_, &row_);
+      if (status.ok()) status = output_->Emit(GroupRowKey(parts_), row_);
+    }
+    return status;
+  }
+
+  absl::StatusOr<mapreduce::BlockFileInfo> Finish() override { return output_->Finish(); }
+
+ private:
+  const KeyedResultSink& sink_;
+  const Context context_;
+  const std::unique_ptr<mapreduce::MapOutput> output_;
+  std::vector<std::optional<std::string>> parts_;
+  std::string row_;
+};
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ResultSink& sink,
@@ -82,6 +129,13 @@ absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ResultSink& sink,
   auto file = mapreduce::ShuffleFileWriter::Create(task.options.output.path, 1, &task.disk);
   if (!file.ok()) return file.status();
   return std::make_unique<ResultWriter>(sink, task, *std::move(file));
+}
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const KeyedResultSink& sink,
+                                                         TaskContext& task) {
+  auto output = mapreduce::MapOutput::Create(task.options.output);
+  if (!output.ok()) return output.status();
+  return std::make_unique<KeyedResultWriter>(sink, task, *std::move(output));
 }
 
 }  // namespace kvd::sql

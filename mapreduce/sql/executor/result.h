@@ -10,5 +10,7 @@ namespace kvd::sql {
 
 // The arguments outlive the result.
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ResultSink& sink, TaskContext& task);
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const KeyedResultSink& sink,
+                                                         TaskContext& task);
 
 }  // namespace kvd::sql

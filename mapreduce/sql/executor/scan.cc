@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/short_bytes.h"
 #include "mapreduce/sql/executor/csv_cursor.h"
+#include "mapreduce/sql/executor/scanned_rows.h"
+#include "mapreduce/sql/executor/type_drift.h"
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -21,8 +23,15 @@ constexpr size_t kUnread = SIZE_MAX;
 class RecordScanner {
  public:
   RecordScanner(const ScanSource& source, TaskContext& task, Consumer* next)
-      : source_(source), task_(task), next_(next), rows_(source.columns.size()) {
+      : source_(source),
+        task_(task),
+        next_(next),
+        scanned_(source.columns.size(), next),
+        drift_(&source, &task.doubts) {
     rows_.context() = task.NewContext();
+    for (size_t i = 0; i < source.columns.size() && task.options.bad_records > 0; ++i) {
+      if (source.columns[i].cast_to_json) json_texts_.push_back(i);
+    }
     EnterPart(0);
   }
 
@@ -32,18 +41,50 @@ class RecordScanner {
         EnterPart(part_ + 1);
       size_t before = rows_.rows();
       Decode(record);
+      absl::Status status;
       if (rows_.context().failed()) {
         rows_.Truncate(before);
-        if (absl::Status skipped = Skip(record); !skipped.ok()) return skipped;
+        status = Skip(record);
+      } else if (!json_texts_.empty() && HasInvalidJson(before)) {
+        rows_.Truncate(before);
+        status = PushAlone(record);
+      } else {
+        scanned_.EndRecord(record.key);
+        if (rows_.full()) status = scanned_.Flush();
       }
-      if (!rows_.full()) continue;
-      if (absl::Status pushed = rows_.Flush(next_); !pushed.ok()) return pushed;
+      if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
-  absl::Status Finish() { return rows_.Flush(next_); }
+  absl::Status Finish() { return scanned_.Flush(); }
 
  private:
+  // Leaves the error in `json_check_`.
+  bool HasInvalidJson(size_t first_row) {
+    json_check_.arena.Clear();
+    json_check_.error.clear();
+    for (size_t row = first_row; row < rows_.rows(); ++row) {
+      for (size_t column : json_texts_) {
+        const Value& text = rows_.At(row, column);
+        if (!text.is_null()) ParseValue(Type::kJson, text.bytes(), json_check_);
+        if (json_check_.failed()) return true;
+      }
+    }
+    return false;
+  }
+
+  // A record with invalid JSON is bad only if the cast is evaluated: a condition may guard it.
+  absl::Status PushAlone(const mapreduce::Record& record) {
+    if (absl::Status earlier = scanned_.Flush(); !earlier.ok()) return earlier;
+    const auto counted = task_.doubts;
+    Decode(record);
+    task_.doubts = counted;
+    absl::Status status = rows_.Flush(next_);
+    if (!IsExpressionError(status) || status.message() != json_check_.error) return status;
+    rows_.context().Fail(json_check_.error);
+    return Skip(record);
+  }
+
   void EnterPart(size_t part) {
     part_ = part;
     const std::vector<std::string>& fields = source_.parts[part].fields;
@@ -65,6 +106,7 @@ class RecordScanner {
       json_.columns.push_back(i);
     }
     json_.values.resize(json_.names.size());
+    drift_.EnterPart(&source_.parts[part], &json_.columns);
   }
 
   size_t AddRow(const mapreduce::Record& record) {
@@ -134,6 +176,8 @@ class RecordScanner {
     bool present = cursor.has_field(), is_number = type == Type::kBigint || type == Type::kNumeric;
     if (present && is_number && cursor.TakeSmallNumber(type == Type::kNumeric, &cell)) return true;
     std::string_view field = present ? cursor.TakeField(arena) : "";
+    if (source_.columns[column].doubt != ScanColumn::Doubt::kNone)
+      drift_.OnCell(source_.columns[column], field);
     if (field.empty() && !(present && cursor.quoted() && type == Type::kText)) {
       cell = Value();
     } else if (type == Type::kText) {
@@ -151,7 +195,7 @@ class RecordScanner {
     size_t row = AddRow(record);
     if (json_.names.empty()) return;
     Context& context = rows_.context();
-    ReadJsonFields(record.value, json_.names, json_.types, context, json_.values.data());
+    ReadJsonFields(record.value, json_.names, json_.types, context, json_.values.data(), &drift_);
     for (size_t i = 0; i < json_.values.size() && !context.failed(); ++i)
       rows_.At(row, json_.columns[i]) = context.arena.Keep(json_.values[i]);
   }
@@ -177,7 +221,11 @@ class RecordScanner {
   const ScanSource& source_;
   TaskContext& task_;
   Consumer* const next_;
-  RowBuffer rows_;
+  ScannedRows scanned_;
+  RowBuffer& rows_ = scanned_.rows();
+  TypeDrift drift_;
+  std::vector<size_t> json_texts_;  // the columns whose invalid JSON may be skipped
+  Context json_check_;
   size_t skipped_key_bytes_ = 0;
 
   // Of the current part.

@@ -8,6 +8,7 @@
 
 #include "mapreduce/dataflow/partitioners.h"
 #include "mapreduce/sql/executor/join_matcher.h"
+#include "mapreduce/sql/executor/splitters.h"
 #include "mapreduce/sql/program/row_codec.h"
 
 namespace kvd::sql {
@@ -40,10 +41,13 @@ class ShuffleWriter final : public OutputConsumer {
         task_(task),
         inputs_(KeysAndColumns(sink), task) {}
 
-  absl::Status Open() {
+  // `ranges` is set for a RangeSink.
+  absl::Status Open(std::optional<mapreduce::RangePartitioner> ranges) {
+    ranges_ = std::move(ranges);
     mapreduce::MapOutputOptions options = task_.options.output;
     options.partitioner = &partitioner_;
     if (partition_keys_) options.partitioner = &window_partitioner_;
+    if (ranges_) options.partitioner = &*ranges_;
     auto output = mapreduce::MapOutput::Create(std::move(options));
     if (!output.ok()) return output.status();
     output_ = *std::move(output);
@@ -124,6 +128,7 @@ class ShuffleWriter final : public OutputConsumer {
   Projection inputs_;
   mapreduce::HashPartitioner partitioner_;
   WindowPartitioner window_partitioner_;
+  std::optional<mapreduce::RangePartitioner> ranges_;
   std::unique_ptr<mapreduce::MapOutput> output_;
   std::string key_;
   std::string value_;
@@ -135,11 +140,11 @@ class ShuffleWriter final : public OutputConsumer {
   std::optional<std::string> threshold_;
 };
 
-absl::StatusOr<std::unique_ptr<OutputConsumer>> OpenShuffle(const ShuffleSink& sink,
-                                                            std::optional<uint32_t> partition_keys,
-                                                            TaskContext& task) {
+absl::StatusOr<std::unique_ptr<OutputConsumer>> OpenShuffle(
+    const ShuffleSink& sink, std::optional<uint32_t> partition_keys, TaskContext& task,
+    std::optional<mapreduce::RangePartitioner> ranges = std::nullopt) {
   auto writer = std::make_unique<ShuffleWriter>(sink, partition_keys, task);
-  if (absl::Status opened = writer->Open(); !opened.ok()) return opened;
+  if (absl::Status opened = writer->Open(std::move(ranges)); !opened.ok()) return opened;
   return writer;
 }
 
@@ -153,6 +158,12 @@ absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const WindowSink& sink,
                                                          TaskContext& task) {
   return OpenShuffle(sink.shuffle, sink.partition_keys, task);
+}
+
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const RangeSink& sink, TaskContext& task) {
+  auto ranges = ReadSplitters(sink.splitters, task);
+  if (!ranges.ok()) return ranges.status();
+  return OpenShuffle(sink.shuffle, std::nullopt, task, *std::move(ranges));
 }
 
 absl::Status RunSource(const SortedSource& source, TaskContext& task, Consumer* next) {

@@ -12,6 +12,7 @@ absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const ShuffleSink& sink
                                                          TaskContext& task);
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const WindowSink& sink, TaskContext& task);
 
+absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const RangeSink& sink, TaskContext& task);
 absl::Status RunSource(const SortedSource& source, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

@@ -53,6 +53,33 @@ class ProjectOperator final : public Consumer {
   Consumer* const next_;
 };
 
+class SampleOperator final : public Consumer {
+ public:
+  SampleOperator(const SampleStep& step, Consumer* next) : step_(step), next_(next) {}
+
+  absl::Status Push(const Batch& batch) override {
+    absl::Status status = step_.interval == 1 ? next_->Push(batch) : PushSample(batch);
+    rows_ += batch.rows;
+    return status.ok() && rows_ >= step_.rows ? Satisfied() : status;
+  }
+
+ private:
+  absl::Status PushSample(const Batch& batch) {
+    absl::Status status;
+    for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
+      if ((rows_ + row) % step_.interval != 0) continue;
+      Batch single{1};
+      for (const Value* column : batch.columns) single.columns.push_back(column + row);
+      status = next_->Push(single);
+    }
+    return status;
+  }
+
+  const SampleStep& step_;
+  Consumer* const next_;
+  uint64_t rows_ = 0;
+};
+
 }  // namespace
 
 std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Consumer* next) {
@@ -61,6 +88,10 @@ std::unique_ptr<Consumer> MakeStep(const FilterStep& step, TaskContext& task, Co
 
 std::unique_ptr<Consumer> MakeStep(const ProjectStep& step, TaskContext& task, Consumer* next) {
   return std::make_unique<ProjectOperator>(step, task, next);
+}
+
+std::unique_ptr<Consumer> MakeStep(const SampleStep& step, TaskContext& /*task*/, Consumer* next) {
+  return std::make_unique<SampleOperator>(step, next);
 }
 
 }  // namespace kvd::sql

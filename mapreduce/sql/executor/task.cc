@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/interface/doubt_counters.h"
 #include "mapreduce/sql/executor/aggregate/final_aggregation.h"
 #include "mapreduce/sql/executor/aggregate/partial_aggregation.h"
 #include "mapreduce/sql/executor/broadcast_join.h"
@@ -12,12 +13,29 @@
 #include "mapreduce/sql/executor/result.h"
 #include "mapreduce/sql/executor/scan.h"
 #include "mapreduce/sql/executor/shuffle.h"
+#include "mapreduce/sql/executor/splitters.h"
 #include "mapreduce/sql/executor/steps.h"
 #include "mapreduce/sql/executor/unions.h"
 #include "mapreduce/sql/executor/window/window_source.h"
+#include "mapreduce/sql/values/datetime.h"
 #include "mapreduce/sql/values/text_form.h"
 
 namespace kvd::sql {
+namespace {
+
+// The job's status compares the rules of all tasks, and those of the compiler.
+void CountZones(TaskContext* task) {
+  constexpr size_t kZonesMax = 600;
+  Context context = task->NewContext();
+  NoteZone(task->zone, context);
+  std::vector<std::string> rules = task->settings.zone_rules;
+  for (const absl::TimeZone& zone : task->used_zones) rules.push_back(ZoneRules(zone));
+  if (rules.size() > kZonesMax) rules.resize(kZonesMax);
+  for (const std::string& zone : rules)
+    task->doubts[mapreduce::DoubtCounter(mapreduce::kZoneRules, zone)] = 1;
+}
+
+}  // namespace
 
 absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& options) {
   // Another store may have a later version, or the time zone.
@@ -47,7 +65,8 @@ absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& 
   steps.clear();
   auto info = (*sink)->Finish();
   if (!info.ok()) return info.status();
-  return TaskResult{*std::move(info), std::move(task.skipped)};
+  CountZones(&task);
+  return TaskResult{*std::move(info), std::move(task.skipped), std::move(task.doubts)};
 }
 
 }  // namespace kvd::sql

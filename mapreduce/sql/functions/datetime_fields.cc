@@ -43,7 +43,9 @@ struct FieldAndZone {
 };
 
 const FieldAndZone& PrepareField(Call& call) {
-  return Prepared<FieldAndZone>(call, call[0].bytes(), TextOr(call, 2, "UTC"));
+  const auto& field = Prepared<FieldAndZone>(call, call[0].bytes(), TextOr(call, 2, "UTC"));
+  if (field.zone) NoteZone(*field.zone, call.context);
+  return field;
 }
 
 Value FailUnit(Call& call, const FieldAndZone& field, Type type) {

@@ -85,6 +85,7 @@ struct ExpressionWalk {
   void operator()(SingleRow& /*x*/) const {}
   void operator()(TableScan& /*x*/) const {}
   void operator()(Concatenation& /*x*/) const {}
+  void operator()(SharedRows& /*x*/) const {}
   void operator()(ConstantRows& x) const { All(x.source.rows); }
   void operator()(Selection& x) const { All(x.conditions); }
   void operator()(Computation& x) const { All(x.columns); }

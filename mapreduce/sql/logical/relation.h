@@ -78,6 +78,14 @@ struct Concatenation {
   std::vector<uint32_t> columns;
 };
 
+// One use of a WITH query that is computed once. No rewrite enters `rows`, which reads no column of
+// an enclosing query.
+struct SharedRows {
+  RelationPtr rows;
+  std::vector<uint32_t> sources;  // for each of `columns`: the column of `rows`
+  std::vector<uint32_t> columns;
+};
+
 // Adds the results of window functions to its input.
 struct Windowing {
   RelationPtr input;
@@ -95,8 +103,9 @@ struct Ordering {
 };
 
 struct Relation {
-  using Operator = std::variant<SingleRow, TableScan, Selection, Computation, Joined, Grouping,
-                                Unnesting, Ordering, ConstantRows, Concatenation, Windowing>;
+  using Operator =
+      std::variant<SingleRow, TableScan, Selection, Computation, Joined, Grouping, Unnesting,
+                   Ordering, ConstantRows, Concatenation, Windowing, SharedRows>;
   Operator op;
   ColumnSet columns;  // that it yields
   ColumnSet free;     // of enclosing queries, which it or one of its inputs reads
@@ -138,6 +147,9 @@ struct LogicalQuery {
   RelationPtr root;
   std::vector<uint32_t> columns;  // of the result
   std::vector<std::string> names;
+  // Positions in `columns`: the keys of GROUP BY, if they are all there and identify a row.
+  std::vector<uint32_t> group_key = {};
+  ColumnSet starred = {};  // the columns that * has selected
 };
 
 }  // namespace kvd::sql

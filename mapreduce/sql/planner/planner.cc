@@ -1,6 +1,7 @@
 #include "mapreduce/sql/planner/planner.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "mapreduce/sql/planner/join_graph.h"
@@ -35,21 +36,28 @@ void FlattenJoins(const RelationPtr& relation, std::vector<RelationPtr>* inputs,
 // that the relation has, and possibly with others.
 class Planner {
  public:
-  Planner(const LogicalQuery& query, const SizeScan& size_scan, uint64_t memory_bytes,
-          bool may_rescan)
+  // For each WITH query that is computed once: the columns that its uses read.
+  using SharedColumns = std::map<const Relation*, ColumnSet>;
+
+  // A WITH query that is not in `shared` keeps all its columns.
+  Planner(const LogicalQuery& query, const SizeScan& size_scan, const PlanOptions& options,
+          SharedColumns shared)
       : query_(query),
         size_scan_(size_scan),
-        may_rescan_(may_rescan),
+        options_(options),
+        shared_columns_(std::move(shared)),
         catalog_(query.catalog),
         mark_(catalog_.Add("match", Type::kBoolean)),
-        builder_(&catalog_, memory_bytes) {}
+        splitter_(catalog_.Add("boundary", Type::kText)),
+        builder_(&catalog_, options.memory_bytes) {}
 
   absl::StatusOr<std::vector<Stream>> Run() {
     builder_.Output(Plan(query_.root, {}, {query_.columns.begin(), query_.columns.end()}),
-                    query_.columns);
+                    query_.columns, query_.group_key);
     if (!builder_.status().ok()) return builder_.status();
     return builder_.stages();
   }
+  const SharedColumns& shared_columns_read() const { return shared_columns_read_; }
 
  private:
   Stream Plan(const RelationPtr& relation, Expressions filters, const ColumnSet& needed) {
@@ -74,7 +82,7 @@ class Planner {
   Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed,
               const KeyRange& within = {}) {
     Stream stream = builder_.Scan(scan, RangeToScan(scan, filters).Intersection(within),
-                                  AlsoReadBy(needed, filters));
+                                  AlsoReadBy(needed, filters), query_.starred);
     if (stream.shape.scan) size_scan_(&stream);
     return Filtered(std::move(stream), filters);
   }
@@ -114,7 +122,29 @@ class Planner {
     ColumnSet above = AlsoReadBy(needed, filters), read = above;
     for (const SortKey& key : ordering.keys) AddColumns(*key.expression, &read);
     Stream input = Plan(ordering.input, std::move(below), read);
+    // Only the result's rows keep their order over several tasks.
+    const bool is_result = &ordering == std::get_if<Ordering>(&query_.root->op);
+    if (is_result && options_.may_rescan && options_.sorts_in_parallel &&
+        StageBuilder::GainsFromParallelSort(input, ordering))
+      return builder_.SortInParallel(std::move(input), ordering, above, splitter_);
     return Filtered(builder_.Sort(std::move(input), ordering, above), filters);
+  }
+
+  Stream Plan(const SharedRows& use, const Expressions& filters, const ColumnSet& needed) {
+    const Relation* rows = use.rows.get();
+    const ColumnSet read = AlsoReadBy(needed, filters);
+    ColumnSet& sources = shared_columns_read_[rows];
+    for (size_t i = 0; i < use.columns.size(); ++i) {
+      if (read.contains(use.columns[i])) sources.insert(use.sources[i]);
+    }
+    if (!shared_.contains(rows)) {
+      const ColumnSet kept = shared_columns_.contains(rows)
+                                 ? shared_columns_.at(rows)
+                                 : ColumnSet(use.sources.begin(), use.sources.end());
+      Stream reader = builder_.Share(Plan(use.rows, {}, kept), kept);
+      shared_.emplace(rows, std::move(reader));
+    }
+    return Filtered(builder_.ReadShared(shared_.at(rows), use, read), filters);
   }
 
   Stream Plan(const Grouping& grouping, Expressions filters, const ColumnSet& /*needed*/) {
@@ -222,7 +252,7 @@ class Planner {
   Stream Reduced(size_t input, const std::vector<Stream>& streams, const JoinGraph& graph) {
     Stream stream = streams[input];
     for (size_t reducer : graph.ReducersOf(input)) {
-      if (!may_rescan_ || !builder_.status().ok()) break;
+      if (!options_.may_rescan || !builder_.status().ok()) break;
       Stream small = Reduced(reducer, streams, graph);
       stream = builder_.SemiJoin(std::move(stream), std::move(small),
                                  graph.Equalities(input, reducer), mark_);
@@ -232,20 +262,35 @@ class Planner {
 
   const LogicalQuery& query_;
   const SizeScan& size_scan_;
-  const bool may_rescan_;
+  const PlanOptions options_;
+  const SharedColumns shared_columns_;
+  SharedColumns shared_columns_read_;
+  std::map<const Relation*, Stream> shared_;  // the streams that read the WITH queries
   ColumnCatalog catalog_;
-  const uint32_t mark_;  // of semi-joins
+  const uint32_t mark_;      // of semi-joins
+  const uint32_t splitter_;  // of a parallel sort
   StageBuilder builder_;
 };
+
+absl::StatusOr<std::vector<Stream>> PlanWithOptions(const LogicalQuery& query,
+                                                    const SizeScan& size_scan,
+                                                    const PlanOptions& options) {
+  // The first plan only finds the columns. It has no sizes, because it may scan tables for
+  // columns that no use reads.
+  const SizeScan unsized = [](Stream*) {};
+  Planner first(query, unsized, {}, {});
+  if (auto stages = first.Run(); !stages.ok()) return stages;
+  return Planner(query, size_scan, options, first.shared_columns_read()).Run();
+}
 
 }  // namespace
 
 absl::StatusOr<std::vector<Stream>> PlanStages(const LogicalQuery& query, const SizeScan& size_scan,
-                                               uint64_t memory_bytes, bool may_rescan) {
-  auto stages = Planner(query, size_scan, memory_bytes, may_rescan).Run();
-  if (stages.ok() || !may_rescan) return stages;
-  // The semi-joins may have exceeded a limit.
-  return Planner(query, size_scan, memory_bytes, /*may_rescan=*/false).Run();
+                                               const PlanOptions& options) {
+  auto stages = PlanWithOptions(query, size_scan, options);
+  if (stages.ok() || !options.may_rescan) return stages;
+  // The further stages may have exceeded a limit.
+  return PlanWithOptions(query, size_scan, {options.memory_bytes});
 }
 
 }  // namespace kvd::sql

@@ -12,9 +12,16 @@ namespace kvd::sql {
 // Sets `bytes` and `shape.tasks` of a stream that scans `shape.scan`.
 using SizeScan = std::function<void(Stream*)>;
 
+struct PlanOptions {
+  uint64_t memory_bytes = 0;  // the limit of a task
+  // Permits stages that read rows a second time: the semi-joins of JoinGraph::ReducersOf, and the
+  // sample of a parallel sort.
+  bool may_rescan = false;
+  bool sorts_in_parallel = false;  // requires cluster version 22
+};
+
 // The stages, each after those that it reads. The ranges that they scan do not depend on the sizes.
-// `may_rescan` permits the semi-joins of JoinGraph::ReducersOf, which scan small tables again.
 absl::StatusOr<std::vector<Stream>> PlanStages(const LogicalQuery& query, const SizeScan& size_scan,
-                                               uint64_t memory_bytes, bool may_rescan);
+                                               const PlanOptions& options);
 
 }  // namespace kvd::sql

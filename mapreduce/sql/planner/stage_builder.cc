@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "mapreduce/sql/functions/function.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/table_descriptor.h"
@@ -16,7 +17,6 @@ namespace {
 constexpr uint64_t kStageNodesMax = 10'000;
 constexpr uint64_t kBytesPerReducer = 64 << 20;
 constexpr uint64_t kStageReducersMax = 200;
-constexpr uint64_t kAssumedRowBytes = 1 << 10;
 
 // The number of results for each row, if it is known.
 std::optional<double> ResultsOf(const ExpandStep& step) {
@@ -27,6 +27,17 @@ std::optional<double> ResultsOf(const ExpandStep& step) {
     return std::nullopt;
   auto argument = [&](size_t i) { return static_cast<double>(step.arguments[i]->value.integer); };
   return argument(2) == 0 ? 0 : std::max(0.0, (argument(1) - argument(0)) / argument(2) + 1);
+}
+
+// Requires: `call` reads columns of the stream.
+void NoteCastToJson(const Expression& call, Stream* stream) {
+  if (call.kind != Expression::Kind::kCall || call.function != FindCast(Type::kText, Type::kJson) ||
+      call.arguments[0]->kind != Expression::Kind::kColumn)
+    return;
+  auto found = std::ranges::find(stream->scanned, call.arguments[0]->number);
+  if (auto* scan = std::get_if<ScanSource>(&stream->code.source);
+      scan != nullptr && found != stream->scanned.end())
+    scan->columns[found - stream->scanned.begin()].cast_to_json = true;
 }
 
 }  // namespace
@@ -72,7 +83,8 @@ std::string StageBuilder::Names(const std::vector<uint32_t>& columns) const {
 ExpressionPtr StageBuilder::Localize(Stream* stream, const ExpressionPtr& expression) {
   if (expression->kind != Expression::Kind::kColumn) stream->nodes += expression->nodes;
   if (stream->nodes > kStageNodesMax) return expression;
-  return Replace(expression, [&layout = stream->layout](const ExpressionPtr& part) {
+  return Replace(expression, [stream, &layout = stream->layout](const ExpressionPtr& part) {
+    NoteCastToJson(*part, stream);
     if (part->kind != Expression::Kind::kColumn) return ExpressionPtr();
     auto found = std::find(layout.begin(), layout.end(), part->number);
     return MakeColumn(part->type, static_cast<uint32_t>(found - layout.begin()));
@@ -98,11 +110,14 @@ void StageBuilder::Keep(Stream* stream, const ColumnSet& needed) const {
   Project(stream, kept);
 }
 
-Stream StageBuilder::Scan(const TableScan& scan, const KeyRange& range,
-                          const ColumnSet& needed) const {
+Stream StageBuilder::Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed,
+                          const ColumnSet& starred) const {
   Stream stream;
-  ScanSource source{{}, scan.source.parts};
+  ScanSource source{{}, scan.source.parts, /*reports_fields=*/true};
   for (uint32_t i = 0; i < scan.source.columns.size(); ++i) {
+    if (scan.source.columns[i].origin == ScanColumn::Origin::kField)
+      source.reports_fields &=
+          needed.contains(scan.first_column + i) && starred.contains(scan.first_column + i);
     if (!needed.contains(scan.first_column + i)) continue;
     source.columns.push_back(scan.source.columns[i]);
     stream.layout.push_back(scan.first_column + i);
@@ -115,6 +130,7 @@ Stream StageBuilder::Scan(const TableScan& scan, const KeyRange& range,
   // Conditions only narrow a scan: no stage reads keys outside its table.
   KVD_CHECK(PrefixRange(scan.prefix).Contains(range));
   stream.shape.scan = range;
+  stream.scanned = stream.layout;
   stream.code.source = std::move(source);
   std::string line = "Scan " + Printable(scan.prefix);
   if (range != PrefixRange(scan.prefix)) {
@@ -187,38 +203,12 @@ Stream StageBuilder::Constants(const ConstantRows& rows) const {
   return stream;
 }
 
-Stream StageBuilder::Concatenate(std::vector<Stream> branches, const Concatenation& concatenation,
-                                 const ColumnSet& needed) {
-  Stream out;
-  std::vector<size_t> kept;
-  for (size_t i = 0; i < concatenation.columns.size(); ++i) {
-    if (!needed.contains(concatenation.columns[i])) continue;
-    kept.push_back(i);
-    out.layout.push_back(concatenation.columns[i]);
-  }
-  std::vector<uint32_t> numbers;
-  for (size_t i = 0; i < branches.size() && status_.ok(); ++i) {
-    std::vector<uint32_t> columns;
-    columns.reserve(kept.size());
-    for (size_t position : kept) columns.push_back(concatenation.branches[i].columns[position]);
-    Project(&branches[i], columns);
-    out.bytes += branches[i].bytes;
-    out.bounded = out.bounded && branches[i].bounded;
-    out.shape.inputs.push_back(Close(std::move(branches[i]), SpreadSink(), "Pass on"));
-    numbers.push_back(out.shape.inputs.back() + 1);
-  }
-  out.shape.tasks = ReducersFor(out.bytes);
-  out.code.source = UnionSource{out.shape.inputs, static_cast<uint32_t>(kept.size())};
-  out.lines = {"Append stages " + absl::StrJoin(numbers, ", ")};
-  return out;
-}
-
 Stream StageBuilder::Window(Stream input, const Windowing& windowing, const ColumnSet& needed) {
   WindowSink sink{{Ascending(windowing.partition), Carried(input, needed)},
                   static_cast<uint32_t>(windowing.partition.size())};
   std::ranges::copy(windowing.order, std::back_inserter(sink.shuffle.keys));
   Expressions& columns = sink.shuffle.columns;
-  Stream out{.bytes = input.bytes, .bounded = input.bounded};
+  Stream out{.bytes = input.bytes, .bounded = input.bounded, .grouped = input.grouped};
   for (const ExpressionPtr& column : columns) out.layout.push_back(column->number);
   WindowSource source{.kept = static_cast<uint32_t>(columns.size())};
   if (!windowing.order.empty()) source.order = windowing.order[0].order;
@@ -265,7 +255,8 @@ Stream StageBuilder::Group(Stream input, const Grouping& grouping) {
   }
   Stream out{.layout = grouping.columns,
              .bytes = one_row ? 0 : input.bytes,
-             .bounded = one_row || input.bounded};
+             .bounded = one_row || input.bounded,
+             .grouped = true};
   Sink sink = AggregateSink{code};
   if (!grouping.seeds.empty()) sink = SeededAggregateSink{code, grouping.seeds};
   uint32_t stage = Close(std::move(input), std::move(sink), "Aggregate partially" + by);
@@ -275,34 +266,20 @@ Stream StageBuilder::Group(Stream input, const Grouping& grouping) {
   return out;
 }
 
-Stream StageBuilder::Sort(Stream input, const Ordering& ordering, const ColumnSet& needed) {
-  Stream out{.bytes = input.bytes, .bounded = input.bounded};
-  if (ordering.limit <= memory_bytes_ / kAssumedRowBytes) {
-    uint64_t most = ordering.limit * kAssumedRowBytes;
-    out.bytes = out.bounded ? std::min(out.bytes, most) : most;
-    out.bounded = true;
-  }
-  ShuffleSink sink{ordering.keys, Carried(input, needed), false,
-                   std::min(ordering.offset + ordering.limit, kNoLimit)};
-  for (const ExpressionPtr& column : sink.columns) out.layout.push_back(column->number);
-  std::string line = ordering.keys.empty() ? "Gather" : "Sort by " + List(ordering.keys);
-  bool limited = ordering.limit != kNoLimit;
-  if (limited) absl::StrAppend(&line, ", keeping ", sink.limit, " rows");
-  uint32_t stage = Shuffle(std::move(input), std::move(sink), line);
-  out.shape.inputs = {stage};
-  out.code.source = SortedSource{stage, static_cast<uint32_t>(out.layout.size()), ordering.offset,
-                                 ordering.limit};
-  out.lines = {absl::StrCat("Merge stage ", stage + 1)};
-  if (ordering.offset != 0) absl::StrAppend(&out.lines[0], ", offset ", ordering.offset);
-  if (limited) absl::StrAppend(&out.lines[0], ", limit ", ordering.limit);
-  return out;
-}
-
-void StageBuilder::Output(Stream stream, const std::vector<uint32_t>& columns) {
+void StageBuilder::Output(Stream stream, const std::vector<uint32_t>& columns,
+                          const std::vector<uint32_t>& key) {
   Project(&stream, columns);
   ResultSink sink;
   for (uint32_t column : columns) sink.types.push_back(catalog_.types[column]);
-  Close(std::move(stream), std::move(sink), "Output " + Names(columns));
+  if (key.empty()) {
+    Close(std::move(stream), std::move(sink), "Output " + Names(columns));
+    return;
+  }
+  std::vector<uint32_t> key_columns;
+  key_columns.reserve(key.size());
+  for (uint32_t position : key) key_columns.push_back(columns[position]);
+  Close(std::move(stream), KeyedResultSink{std::move(sink), key},
+        absl::StrCat("Output ", Names(columns), ", with the key ", Names(key_columns)));
 }
 
 uint32_t StageBuilder::Shuffle(Stream stream, ShuffleSink sink, std::string line) {

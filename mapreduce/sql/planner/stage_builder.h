@@ -22,6 +22,8 @@ struct Stream {
   bool bounded = true;           // no operator has multiplied those rows
   uint64_t nodes = 0;            // of its expressions
   std::vector<std::string> lines;
+  std::vector<uint32_t> scanned = {};  // the column of each of a ScanSource's
+  bool grouped = false;  // an aggregate or a WITH query may have made `bytes` far too large
 };
 
 class StageBuilder {
@@ -31,7 +33,8 @@ class StageBuilder {
       : catalog_(*catalog), memory_bytes_(memory_bytes) {}
 
   // `needed` are the columns that later operators read.
-  Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed) const;
+  Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed,
+              const ColumnSet& starred) const;
   Stream Constants(const ConstantRows& rows) const;
   void Filter(Stream* stream, const Expressions& conditions) const;
   void Compute(Stream* stream, const Computation& computation, const ColumnSet& needed) const;
@@ -41,13 +44,27 @@ class StageBuilder {
                      const ColumnSet& needed);
   // Keeps the rows that have a match. `mark` is a boolean column that no stream has.
   Stream SemiJoin(Stream left, Stream right, const Expressions& conditions, uint32_t mark);
+  Stream Window(Stream input, const Windowing& windowing, const ColumnSet& needed);
+  Stream Group(Stream input, const Grouping& grouping);
+  // `key`: see LogicalQuery::group_key.
+  void Output(Stream stream, const std::vector<uint32_t>& columns,
+              const std::vector<uint32_t>& key);
+
+  // stage_builder_sorts.cc
+  Stream Sort(Stream input, const Ordering& ordering, const ColumnSet& needed);
+  static bool GainsFromParallelSort(const Stream& input, const Ordering& ordering);
+  // Each task of the result has one range of the keys. `splitter` is a text column that no stream
+  // has.
+  Stream SortInParallel(Stream input, const Ordering& ordering, const ColumnSet& needed,
+                        uint32_t splitter);
+
+  // stage_builder_unions.cc
   // Each stream must have the columns of its branch that yield `needed` ones.
   Stream Concatenate(std::vector<Stream> branches, const Concatenation& concatenation,
                      const ColumnSet& needed);
-  Stream Window(Stream input, const Windowing& windowing, const ColumnSet& needed);
-  Stream Group(Stream input, const Grouping& grouping);
-  Stream Sort(Stream input, const Ordering& ordering, const ColumnSet& needed);
-  void Output(Stream stream, const std::vector<uint32_t>& columns);
+  // Stores the `kept` columns, and returns a stream that ReadShared can use several times.
+  Stream Share(Stream rows, const ColumnSet& kept);
+  Stream ReadShared(Stream shared, const SharedRows& use, const ColumnSet& needed) const;
 
   // Whether every task of another stage can hold all rows of the stream.
   bool CanBroadcast(const Stream& stream) const;

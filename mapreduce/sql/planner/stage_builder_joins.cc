@@ -68,7 +68,7 @@ Stream StageBuilder::JoinStreams(Stream left, Stream right, const Joined& join,
   AddColumns(split.others, &carried);
   Expressions right_columns = Carried(right, carried), left_columns = Carried(left, carried);
   uint64_t bytes = left.bytes + (samples ? 0 : right.bytes);
-  bool bounded = left.bounded && !multiplies;
+  bool bounded = left.bounded && !multiplies, grouped = left.grouped;
   std::string by = split.left_keys.empty() ? "" : " by " + List(split.right_keys);
   Join code{join.kind, 0, static_cast<uint32_t>(right_columns.size())};
   code.right_stage = Shuffle(
@@ -105,6 +105,7 @@ Stream StageBuilder::JoinStreams(Stream left, Stream right, const Joined& join,
       conditions.empty() ? line : line + " on " + Describe(*AllOf(conditions), catalog_.names));
   out.bytes = bytes;
   out.bounded = bounded;
+  out.grouped = grouped;
   return out;
 }
 

@@ -1,7 +1,8 @@
 // program    = format (1 B) settings count { bytes(stage) }
 // expression = 0 | kind type number value [function] count expression...
 //
-// Other structures are their fields in the order of Fields(). Numbers are varints, a list begins
+// Other structures are their fields in the order of Fields(), followed in format 2 by those of
+// ExtendedFields(). Numbers are varints, a list begins
 // with its length, and a variant with the index of its alternative.
 #include "mapreduce/sql/program/program.h"
 
@@ -16,6 +17,7 @@ namespace kvd::sql {
 namespace {
 
 constexpr uint8_t kProgramFormat = 1;
+constexpr uint8_t kExtendedProgramFormat = 2;
 
 auto Fields(SortOrder& x) { return std::tie(x.descending, x.nulls_first); }
 auto Fields(SortKey& x) { return std::tie(x.expression, x.order); }
@@ -43,30 +45,41 @@ auto Fields(RowsSource& x) { return std::tie(x.rows); }
 auto Fields(UnionSource& x) { return std::tie(x.stages, x.width); }
 auto Fields(FullJoinSource& x) { return std::tie(x.left_join, x.mirrored); }
 auto Fields(WindowSource& x) { return std::tie(x.stage, x.width, x.kept, x.order, x.functions); }
+auto Fields(SplittersSource& x) { return std::tie(x.stage, x.ranges); }
 auto Fields(FilterStep& x) { return std::tie(x.condition); }
 auto Fields(ProjectStep& x) { return std::tie(x.columns); }
 auto Fields(BroadcastJoinStep& x) { return std::tie(x.keys, x.join); }
 auto Fields(UnnestStep& x) { return std::tie(x.array, x.as_text); }
 auto Fields(ExpandStep& x) { return std::tie(x.kind, x.arguments, x.as_text, x.ordinality); }
+auto Fields(SampleStep& x) { return std::tie(x.interval, x.rows); }
 auto Fields(ResultSink& x) { return std::tie(x.types); }
 auto Fields(ShuffleSink& x) { return std::tie(x.keys, x.columns, x.right, x.limit); }
 auto Fields(AggregateSink& x) { return std::tie(x.aggregation); }
 auto Fields(SeededAggregateSink& x) { return std::tie(x.aggregation, x.groups); }
 auto Fields(SpreadSink& /*x*/) { return std::tie(); }
 auto Fields(WindowSink& x) { return std::tie(x.shuffle, x.partition_keys); }
+auto Fields(KeyedResultSink& x) { return std::tie(x.result, x.key); }
+auto Fields(RangeSink& x) { return std::tie(x.shuffle, x.splitters); }
 auto Fields(StageProgram& x) { return std::tie(x.source, x.steps, x.sink); }
 auto Fields(ProgramSettings& x) { return std::tie(x.time_zone, x.now, x.memory_bytes); }
 
+auto ExtendedFields(auto& /*x*/) { return std::tie(); }
+auto ExtendedFields(ScanColumn& x) { return std::tie(x.doubt, x.cast_to_json); }
+auto ExtendedFields(ScanSource& x) { return std::tie(x.reports_fields); }
+auto ExtendedFields(ProgramSettings& x) { return std::tie(x.zone_rules); }
+
 class ProgramEncoder {
  public:
-  explicit ProgramEncoder(std::string* out) : out_(out), writer_(out) {}
+  ProgramEncoder(std::string* out, bool extended) : out_(out), writer_(out), extended_(extended) {}
 
   template <class T>
   void Put(T& x) {
     if constexpr (std::is_scalar_v<T>) {
       writer_.Varint(static_cast<uint64_t>(x));
     } else {
-      std::apply([this](auto&... fields) { (this->Put(fields), ...); }, Fields(x));
+      auto put = [this](auto&... fields) { (this->Put(fields), ...); };
+      std::apply(put, Fields(x));
+      if (extended_) std::apply(put, ExtendedFields(x));
     }
   }
   template <class T>
@@ -98,11 +111,12 @@ class ProgramEncoder {
  private:
   std::string* const out_;
   Writer writer_;
+  const bool extended_;
 };
 
 class ProgramDecoder {
  public:
-  explicit ProgramDecoder(Reader* reader) : reader_(*reader) {}
+  ProgramDecoder(Reader* reader, bool extended) : reader_(*reader), extended_(extended) {}
   bool ok() const { return ok_ && reader_.ok(); }
 
   template <class T>
@@ -111,7 +125,9 @@ class ProgramDecoder {
       x = static_cast<T>(reader_.Varint());
       if constexpr (requires { T::kLast; }) ok_ = ok_ && x <= T::kLast;
     } else {
-      std::apply([this](auto&... fields) { (this->Take(fields), ...); }, Fields(x));
+      auto take = [this](auto&... fields) { (this->Take(fields), ...); };
+      std::apply(take, Fields(x));
+      if (extended_) std::apply(take, ExtendedFields(x));
     }
   }
   template <class T>
@@ -154,16 +170,18 @@ class ProgramDecoder {
   }
 
   Reader& reader_;
+  const bool extended_;
   bool ok_ = true;
 };
 
 }  // namespace
 
-std::string EncodeProgram(ProgramSettings settings, std::vector<StageProgram> stages) {
+std::string EncodeProgram(ProgramSettings settings, std::vector<StageProgram> stages,
+                          bool extended) {
   std::vector<std::string> encoded(stages.size());
-  for (size_t i = 0; i < stages.size(); ++i) ProgramEncoder(&encoded[i]).Put(stages[i]);
-  std::string out(1, kProgramFormat);
-  ProgramEncoder encoder(&out);
+  for (size_t i = 0; i < stages.size(); ++i) ProgramEncoder(&encoded[i], extended).Put(stages[i]);
+  std::string out(1, static_cast<char>(extended ? kExtendedProgramFormat : kProgramFormat));
+  ProgramEncoder encoder(&out, extended);
   encoder.Put(settings);
   encoder.Put(encoded);
   return out;
@@ -171,14 +189,16 @@ std::string EncodeProgram(ProgramSettings settings, std::vector<StageProgram> st
 
 std::optional<TaskProgram> DecodeProgram(std::string_view program, uint32_t stage) {
   Reader reader(program);
-  if (reader.Byte() != kProgramFormat) return std::nullopt;
+  const uint8_t format = reader.Byte();
+  const bool extended = format == kExtendedProgramFormat;
+  if (format != kProgramFormat && !extended) return std::nullopt;
   TaskProgram task;
   std::vector<std::string> stages;
-  ProgramDecoder(&reader).Take(task.settings);
-  ProgramDecoder(&reader).Take(stages);
+  ProgramDecoder(&reader, extended).Take(task.settings);
+  ProgramDecoder(&reader, extended).Take(stages);
   if (!reader.Done() || stage >= stages.size()) return std::nullopt;
   Reader code(stages[stage]);
-  ProgramDecoder decoder(&code);
+  ProgramDecoder decoder(&code, extended);
   decoder.Take(task.stage);
   if (!decoder.ok() || !code.Done()) return std::nullopt;
   return task;

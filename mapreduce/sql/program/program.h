@@ -3,6 +3,7 @@
 //
 // A store refuses a source, step or sink that it does not know, and an enumerator above kLast.
 // Released stores check no enumerator, so an enumeration without kLast cannot be extended.
+// Fields marked "format 2" are encoded only from cluster version 22 on.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +32,15 @@ struct ScanColumn {
   Origin origin = Origin::kField;
   // For the binder: it is text only because its tables have no type, or different types, for it.
   bool untyped = false;
+  // Format 2. The type is inferred, and values that were written later may not fit it.
+  enum class Doubt : uint8_t {
+    kNone,
+    kCut,   // a date or a timestamp, which discards a time of day or a UTC offset
+    kText,  // text, which accepts numbers and other JSON values
+    kLast = kText,
+  };
+  Doubt doubt = Doubt::kNone;
+  bool cast_to_json = false;  // format 2: an expression of the stage casts it to jsonb
 };
 
 // The layout of the records from `start` to the next part. A field that it lacks is NULL.
@@ -140,6 +150,7 @@ struct ValuesSource {
 struct ScanSource {
   std::vector<ScanColumn> columns;
   std::vector<ScanPart> parts;  // in key order; at least one
+  bool reports_fields = false;  // format 2: it counts the JSON fields that are not columns
 };
 // The rows of a ShuffleSink, in the order of their keys.
 struct SortedSource {
@@ -182,6 +193,13 @@ struct WindowSource {
   std::vector<WindowFunction> functions;
 };
 
+// Yields, as one text column, the sort keys that divide the sample of a ShuffleSink into equal
+// ranges.
+struct SplittersSource {
+  uint32_t stage = 0;
+  uint32_t ranges = 1;
+};
+
 struct FilterStep {
   ExpressionPtr condition;
 };
@@ -212,6 +230,12 @@ struct UnnestStep {
   bool as_text = false;
 };
 
+// Passes on every `interval`-th row, and ends the task after `rows` rows have arrived.
+struct SampleStep {
+  uint64_t interval = 1;
+  uint64_t rows = kNoLimit;
+};
+
 // Writes rows of CSV in the order of their arrival.
 struct ResultSink {
   std::vector<Type> types;
@@ -238,12 +262,24 @@ struct WindowSink {
   uint32_t partition_keys = 0;
 };
 
+// Writes rows of CSV under keys that are made of the columns `key`, which identify a row.
+struct KeyedResultSink {
+  ResultSink result;
+  std::vector<uint32_t> key;
+};
+// Chooses the next stage's task by the ranges of a SplittersSource, whose rows `splitters` has.
+struct RangeSink {
+  ShuffleSink shuffle;
+  uint32_t splitters = 0;
+};
+
 // The order of the alternatives is part of the encoding.
 using Source = std::variant<ValuesSource, ScanSource, SortedSource, JoinSource, AggregateSource,
-                            RowsSource, UnionSource, FullJoinSource, WindowSource>;
-using Step = std::variant<FilterStep, ProjectStep, BroadcastJoinStep, UnnestStep, ExpandStep>;
+                            RowsSource, UnionSource, FullJoinSource, WindowSource, SplittersSource>;
+using Step =
+    std::variant<FilterStep, ProjectStep, BroadcastJoinStep, UnnestStep, ExpandStep, SampleStep>;
 using Sink = std::variant<ResultSink, ShuffleSink, AggregateSink, SeededAggregateSink, SpreadSink,
-                          WindowSink>;
+                          WindowSink, KeyedResultSink, RangeSink>;
 
 struct StageProgram {
   Source source;
@@ -256,9 +292,13 @@ struct ProgramSettings {
   int64_t now = 0;
   // Decides when operators spill. It is fixed here, so that all attempts write the same bytes.
   uint64_t memory_bytes = 0;
+  // Format 2: ZoneRules of the time zones with which the compiler has computed constants.
+  std::vector<std::string> zone_rules = {};
 };
 
-std::string EncodeProgram(ProgramSettings settings, std::vector<StageProgram> stages);
+// `extended`: in format 2.
+std::string EncodeProgram(ProgramSettings settings, std::vector<StageProgram> stages,
+                          bool extended);
 
 struct TaskProgram {
   ProgramSettings settings;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "mapreduce/sql/values/arena.h"
@@ -23,6 +24,7 @@ struct Context {
   absl::TimeZone zone = absl::UTCTimeZone();  // the query's
   int64_t now = 0;                            // the query's timestamp, as a timestamptz
   std::string error;                          // worded as in PostgreSQL, and naming the value
+  std::vector<absl::TimeZone>* used_zones = nullptr;  // see NoteZone; may be null
 };
 
 }  // namespace kvd::sql

@@ -60,6 +60,10 @@ Value MakeTimestampTz(int64_t instant, Context& context);
 // A zone that is named in a value or an argument: like FindTimeZone, but common abbreviations such
 // as CET and PDT are fixed offsets. Fails the context if there is no such zone.
 std::optional<absl::TimeZone> ResolveTimeZone(std::string_view name, Context& context);
+// Adds the zone to the context's used zones, unless it is UTC. ResolveTimeZone calls it.
+void NoteZone(const absl::TimeZone& zone, Context& context);
+// The zone's name, a space and a hash of its offsets from 1800 to 2100 in this store's database.
+std::string ZoneRules(const absl::TimeZone& zone);
 int64_t ToLocal(int64_t instant, const absl::TimeZone& zone);
 // A skipped local time has the offset from before the transition, and a repeated one that from
 // after it.

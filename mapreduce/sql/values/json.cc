@@ -236,7 +236,8 @@ Value ParseJson(std::string_view text, Context& context) {
 }
 
 void ReadJsonFields(std::string_view text, std::span<const std::string> names,
-                    std::span<const Type> types, Context& context, Value* out) {
+                    std::span<const Type> types, Context& context, Value* out,
+                    JsonFieldObserver* observer) {
   std::fill_n(out, names.size(), Value());
   if (context.failed()) return;
   if (!TrimSpaces(text).starts_with('{')) {
@@ -246,8 +247,14 @@ void ReadJsonFields(std::string_view text, std::span<const std::string> names,
   JsonReader reader(text, context);
   auto read_member = [&](std::string_view key, ondemand::value& value) {
     auto index = static_cast<size_t>(std::find(names.begin(), names.end(), key) - names.begin());
-    if (index == names.size()) return reader.ReadValue(value, 1, false);
+    if (index == names.size()) {
+      if (observer != nullptr) observer->OnOtherField(key);
+      return reader.ReadValue(value, 1, false);
+    }
+    const bool is_string = value.raw_json_token().starts_with('"');
     out[index] = ReadFieldText(reader, value, types[index], context);
+    if (observer != nullptr && !out[index].is_null())
+      observer->OnField(index, out[index].bytes(), is_string);
     if (context.failed()) NameField(key, context);
     return !context.failed();
   };

@@ -1,8 +1,10 @@
 // Time zones, from the system's IANA database.
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/civil_time.h"
 #include "mapreduce/sql/values/datetime.h"
 #include "mapreduce/sql/values/scanner.h"
@@ -63,8 +65,28 @@ std::optional<absl::TimeZone> ResolveTimeZone(std::string_view name, Context& co
     if (abbreviation.name == lowered) return absl::FixedTimeZone(abbreviation.hours * 3600);
   }
   std::optional<absl::TimeZone> zone = FindTimeZone(name);
+  if (zone) NoteZone(*zone, context);
   if (!zone) context.Fail("time zone " + Printable(name) + " not recognized");
   return zone;
+}
+
+void NoteZone(const absl::TimeZone& zone, Context& context) {
+  std::vector<absl::TimeZone>* used = context.used_zones;
+  if (used != nullptr && zone != absl::UTCTimeZone() && std::ranges::count(*used, zone) == 0)
+    used->push_back(zone);
+}
+
+std::string ZoneRules(const absl::TimeZone& zone) {
+  const absl::Time end = absl::FromCivil(absl::CivilYear(2100), absl::UTCTimeZone());
+  absl::Time time = absl::FromCivil(absl::CivilYear(1800), absl::UTCTimeZone());
+  auto hash = static_cast<uint32_t>(zone.At(time).offset);
+  for (absl::TimeZone::CivilTransition next; time < end && zone.NextTransition(time, &next);) {
+    time = std::max(zone.At(next.to).trans, time + absl::Seconds(1));
+    if (next.from == next.to) continue;
+    for (int64_t number : {absl::ToUnixSeconds(time), next.to - next.from})
+      hash = hash * 1'000'003 + static_cast<uint32_t>(number);
+  }
+  return absl::StrCat(zone.name(), " ", absl::Hex(hash, absl::kZeroPad8));
 }
 
 int64_t ToLocal(int64_t instant, const absl::TimeZone& zone) {

@@ -38,6 +38,8 @@ class JobsPort : public jobs::Port {
   void set_store(JobStore* store) { store_ = store; }
   // `publisher` must be replaced, by null, before it is destroyed.
   void set_publisher(OutputPublisher* publisher) { publisher_ = publisher; }
+  using FindEndedViews = std::function<std::vector<jobs::EndedView>()>;
+  void set_ended_views(FindEndedViews find) { ended_views_ = std::move(find); }
   bool IsBulkChange(const jobs::JobKey& job, const jobs::JobSpec& spec) const;
   // Plans a query at `at` without a job. Requires: `spec` is valid, and `at` is not in the future.
   void Explain(const jobs::JobSpec& spec, Timestamp at, Done<v1::ExplainQueryResponse> done);
@@ -53,6 +55,9 @@ class JobsPort : public jobs::Port {
                      Done<std::vector<jobs::InputTable>> done) override;
   void OutputChanged(const jobs::JobSpec& spec, Timestamp since, Timestamp at,
                      Done<bool> done) override;
+  std::vector<jobs::EndedView> EndedViews() const override {
+    return ended_views_ ? ended_views_() : Port::EndedViews();
+  }
   std::vector<StoreId> Holders(const jobs::Slice& slice) override;
   void Stage(const jobs::JobKey& job, const jobs::JobSpec& spec, const std::vector<Winner>& winners,
              Done<jobs::Staged> done) override;
@@ -99,6 +104,8 @@ class JobsPort : public jobs::Port {
   // jobs_port_query.cc
   // INVALID_ARGUMENT if the prefix has a key.
   void CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done);
+  // INVALID_ARGUMENT unless the prefix holds exactly the object that the DROP statement names.
+  void CheckDroppable(const jobs::Destination& output, Done<jobs::Nothing> done);
   void BindQuery(const std::shared_ptr<Planning>& planning);
   void CutScans(const std::shared_ptr<Planning>& planning);
   // Calls `next` on the loop if `step` succeeds, and otherwise ends the planning.
@@ -171,6 +178,7 @@ class JobsPort : public jobs::Port {
   const ExecuteRequest execute_;
   JobStore* store_ = nullptr;
   OutputPublisher* publisher_ = nullptr;
+  FindEndedViews ended_views_;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -31,17 +31,30 @@ void AddKeptTypes(const std::vector<TablePart>& present, TableCatalog* output) {
   }
 }
 
+// A continuous job whose output has no types keeps those that a user has set or inferred.
+void AddEarlierTypes(const std::vector<TablePart>& present, TableCatalog* output) {
+  for (const TablePart& part : present) {
+    auto table = output->find(part.prefix);
+    if (table != output->end() && table->second.types.empty() &&
+        table->second.layout == part.descriptor.layout)
+      table->second.types = part.descriptor.types;
+  }
+}
+
 }  // namespace
 
 void JobsPort::PlanTypedDescriptors(const jobs::JobKey& job, const jobs::JobSpec& spec,
                                     Timestamp at, Done<TableCatalog> done) {
   using Parts = absl::StatusOr<std::vector<TablePart>>;
-  auto add_kept = [this, spec, at, done](const TableCatalog& output) {
-    if (spec.output.kind != jobs::OutputKind::kMerge || output.empty()) return done(output);
+  const bool merges = spec.output.kind == jobs::OutputKind::kMerge;
+  const bool repeats = HasPublished(job) && !spec.query;
+  auto add_kept = [this, spec, at, merges, repeats, done](const TableCatalog& output) {
+    if ((!merges && !repeats) || output.empty()) return done(output);
     ReadParts({jobs::OutputRanges(spec), at, TableRead::Probe::kAlways},
-              [output = TableCatalog(output), done](const Parts& present) mutable {
+              [output = TableCatalog(output), merges, repeats, done](const Parts& present) mutable {
                 if (!present.ok()) return done(present.status());
-                AddKeptTypes(*present, &output);
+                if (repeats) AddEarlierTypes(*present, &output);
+                if (merges) AddKeptTypes(*present, &output);
                 done(output);
               });
   };

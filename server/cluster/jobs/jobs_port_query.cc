@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/query/query_job.h"
+#include "mapreduce/tables/output_tables.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/cluster/jobs/jobs_port.h"
@@ -113,7 +114,30 @@ void JobsPort::CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done) 
             });
 }
 
+void JobsPort::CheckDroppable(const jobs::Destination& output, Done<jobs::Nothing> done) {
+  using Parts = absl::StatusOr<std::vector<TablePart>>;
+  auto check = [output, done](const Parts& parts) {
+    absl::Status allowed = parts.ok() ? jobs::CheckDrop(output, *parts) : parts.status();
+    allowed.ok() ? done(jobs::Nothing()) : done(allowed);
+  };
+  // Without its records, a collection would keep the entries of its indexes.
+  std::string collection = output.prefix;
+  if (collection.ends_with("/r/")) collection.resize(collection.size() - 2);
+  const std::string marker = collection + ".collection";
+  ReadParts({{{marker, marker + '\0'}}, Timestamp(), TableRead::Probe::kAlways},
+            [this, output, collection, check, done = std::move(done)](const Parts& found) {
+              if (!found.ok()) return done(found.status());
+              if (std::ranges::none_of(*found, &TablePart::has_rows)) {
+                return ReadParts(
+                    {{PrefixRange(output.prefix)}, Timestamp(), TableRead::Probe::kAlways}, check);
+              }
+              done(absl::InvalidArgumentError(absl::StrCat(
+                  "the keys of the collection ", Printable(collection), " are not a table")));
+            });
+}
+
 void JobsPort::BindQuery(const std::shared_ptr<Planning>& planning) {
+  planning->options.cluster_version = cluster_->identity().version;
   planning->memory_bytes = Effective(planning->spec.limits, jobs_->settings()).memory_bytes;
   // The plan fixes the sizes of hash tables, so that attempts write the same bytes on every store.
   if (store_ != nullptr)

@@ -122,6 +122,8 @@ bool JobsPort::ProtectsOtherKeys(const jobs::JobKey& job, const jobs::JobSpec& s
 
 void JobsPort::CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec,
                              Done<jobs::Nothing> done) {
+  if (spec.output.drop != jobs::Dropped::kNothing)
+    return CheckDroppable(spec.output, std::move(done));
   if (!ProtectsOtherKeys(job, spec)) return done(jobs::Nothing());
   if (spec.query) return CheckAbsent(spec.output.prefix, std::move(done));
   auto looking = std::make_shared<Looking>();

@@ -29,6 +29,7 @@ class JobsRole {
     publisher_ = publisher;
     port_.set_publisher(publisher);
   }
+  void set_ended_views(JobsPort::FindEndedViews find) { port_.set_ended_views(std::move(find)); }
   // Before the first Tick.
   void set_byte_rates(jobs::OutputPacer::Rates rates) { byte_rates_ = std::move(rates); }
 
@@ -71,6 +72,7 @@ class JobsRole {
   void RespondToWaiters();
   void Explain(const v1::ExplainQueryRequest& request, const StoreDone& done);
   void List(const v1::ListJobsRequest& request, const StoreDone& done);
+  void ListViews(const v1::ListViewsRequest& request, const StoreDone& done);
   void Cancel(const v1::CancelJobRequest& request, const StoreDone& done);
   void Output(const wire::JobOutputRequest& request, const StoreDone& done);
   void Set(const v1::SetJobSettingRequest& request, const StoreDone& done);

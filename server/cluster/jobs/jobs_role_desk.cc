@@ -3,8 +3,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/coordinator/protocol_codec.h"
+#include "mapreduce/coordinator/view_states.h"
 #include "mapreduce/messages/messages.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "server/cluster/jobs/job_store.h"
@@ -43,6 +45,7 @@ void JobsRole::Handle(const wire::StoreRequest& request, const StoreDone& done) 
     case Case::kGetJob:
       return GetWhenOver(request.get_job(), milliseconds(request.job_wait_ms()), done);
     case Case::kListJobs: return List(request.list_jobs(), done);
+    case Case::kListViews: return ListViews(request.list_views(), done);
     case Case::kCancelJob: return Cancel(request.cancel_job(), done);
     case Case::kSetJobSetting: return Set(request.set_job_setting(), done);
     default: {
@@ -70,6 +73,9 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
   if (absl::Status supported = jobs::CheckQueriesSupported(cluster_->identity().version);
       spec->query && !supported.ok())
     return done(supported);
+  if (spec->output.drop != jobs::Dropped::kNothing &&
+      cluster_->identity().version < kClusterVersion22)
+    return done(CheckClusterVersion("DROP needs", kClusterVersion22, cluster_->identity().version));
   constexpr uint32_t kChecksVersion = 2;
   spec->version_2 = cluster_->identity().version >= kChecksVersion;
   if (cluster_->identity().version < kAccessClusterVersion) {
@@ -103,6 +109,10 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
 void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
   auto status = coordinator_->Status(jobs::JobId(request.job_id()), loop_->Now());
   if (!status.ok()) return done(status.status());
+  if (status->spec->standing && !IsOver(status->job.state)) {
+    status->job.warnings = jobs::StaleInputs(
+        jobs::ViewStates(state(), port_.EndedViews(), group_->timestamps().Now()), *status->spec);
+  }
   wire::StoreResponse response;
   *response.mutable_get_job()->mutable_job() = ToMessage(*status, /*brief=*/false);
   if (const jobs::Entry* entry = state().Find(status->id);
@@ -180,6 +190,31 @@ void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
       continue;
     auto status = coordinator_->Status(it->first, loop_->Now());
     if (status.ok()) *out->add_jobs() = ToMessage(*status, /*brief=*/true);
+  }
+  done(std::move(response));
+}
+
+void JobsRole::ListViews(const v1::ListViewsRequest& request, const StoreDone& done) {
+  const KeyRange range{request.range().start(), request.range().end()};
+  const Timestamp now = group_->timestamps().Now();
+  wire::StoreResponse response;
+  auto* out = response.mutable_list_views();
+  auto add = [&](const jobs::ViewState& view, Timestamp dropped) {
+    if (!range.Overlaps(PrefixRange(view.prefix))) return;
+    v1::ListViewsResponse::View* added = out->add_views();
+    added->set_job_id(view.job.value());
+    added->set_prefix(view.prefix);
+    added->set_current(view.current.value());
+    if (view.current) added->set_age_ms(MillisOf(now) - MillisOf(std::min(now, view.current)));
+    added->set_warning(ToUtf8(view.warning));
+    added->set_dropped(dropped.value());
+  };
+  for (const jobs::ViewState& view : jobs::ViewStates(state(), port_.EndedViews(), now))
+    add(view, Timestamp());
+  for (const auto& [id, entry] : state().jobs()) {
+    const jobs::Standing& standing = entry.job.standing;
+    if (standing.dropped && standing.runs > 0)
+      add({id, entry.spec->output.prefix, standing.current}, standing.dropped);
   }
   done(std::move(response));
 }

@@ -12,6 +12,12 @@
 namespace kvd::node {
 namespace {
 
+// A job that a restore or an undo has submitted (backup::AsRestoredJob) has an output before its
+// first run.
+bool HasOutput(const jobs::Entry& entry) {
+  return entry.job.standing.runs > 0 || (entry.spec->output.replace_all && entry.spec->allow_empty);
+}
+
 constexpr size_t kBackupTextBytesMax = 1024;
 constexpr uint64_t kBackupIntervalSecondsMax = uint64_t{31} * 24 * 3600;
 // Further failures are reported only while their jobs are in the job history.
@@ -76,6 +82,8 @@ void BackgroundRole::RecordFailures() {
     } else if (machines_.background->FindJob(jobs::JobId(job.job_id())) == nullptr &&
                recorded < kFailedJobsRecordedMax) {
       *command.mutable_failed_job() = job;
+      if (machines_.cluster->identity().version < kClusterVersion22)
+        command.mutable_failed_job()->clear_published();
       ++recorded;
     }
     if (command.has_failed_job()) Propose(command, [](const absl::Status&) {});
@@ -135,6 +143,7 @@ std::vector<internal::v1::FailedJob> BackgroundRole::FailedJobs() const {
     job.set_job_id(id.value());
     job.set_prefix(entry.spec->output.prefix);
     job.set_reason(ToUtf8(entry.job.reason));
+    job.set_published(HasOutput(entry));
   }
   return failed;
 }
@@ -146,6 +155,17 @@ bool BackgroundRole::IsReplaced(const internal::v1::FailedJob& job) const {
                        const jobs::JobSpec& spec = *item.second.spec;
                        return spec.standing && spec.output.prefix == job.prefix();
                      });
+}
+
+std::vector<jobs::EndedView> BackgroundRole::EndedViews() const {
+  std::vector<jobs::EndedView> ended;
+  for (const internal::v1::FailedJob& job : FailedJobs()) {
+    const jobs::JobId id(job.job_id());
+    const jobs::Entry* entry = machines_.jobs->Find(id);
+    const bool published = entry != nullptr ? HasOutput(*entry) : job.published();
+    if (published && !IsReplaced(job)) ended.push_back({id, job.prefix()});
+  }
+  return ended;
 }
 
 health::BackgroundView BackgroundRole::View() const {
@@ -170,8 +190,12 @@ health::BackgroundView BackgroundRole::View() const {
     const jobs::Job& job = entry.job;
     if (IsOver(job.state)) continue;
     if (job.pin) add_pin(absl::StrCat("job ", id.value()), job.pin);
-    if (job.standing.runs > 0)
+    if (!job.standing.failure.empty()) {
+      view.failed_jobs.push_back(
+          {id.value(), entry.spec->output.prefix, ToUtf8(job.standing.failure)});
+    } else if (job.standing.runs > 0) {
       view.standing_jobs.push_back({id.value(), job.standing.current, job.standing.took_ms});
+    }
   }
   return view;
 }

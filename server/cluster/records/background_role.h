@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "mapreduce/coordinator/port.h"
 #include "server/cluster/records/background_machine.h"
 #include "server/cluster/records/pins.h"
 #include "server/health/background_troubles.h"
@@ -38,6 +39,7 @@ class BackgroundRole {
   bool HasFailed(jobs::JobId id) const;
   // Stops reporting the job, and responds as CancelJob does. Requires: HasFailed(id).
   void DismissJob(jobs::JobId id, const StoreDone& done);
+  std::vector<jobs::EndedView> EndedViews() const;
   health::BackgroundView View() const;
 
  private:

@@ -193,6 +193,7 @@ void JobsWorld::MakeCoordinator(size_t index) {
       nullptr, ModelSplitters, CoordinatorOptions());
   // A third of the seeds keep an old cluster version, and a third are upgraded at an election.
   if (seed_ % 3 == 1 || (seed_ % 3 == 0 && term_ > 1)) replica.coordinator->EnableShares();
+  if (seed_ % 3 == 1 || (seed_ % 3 == 0 && term_ > 2)) replica.coordinator->EnableRecovery();
 }
 
 void JobsWorld::TickAll() {

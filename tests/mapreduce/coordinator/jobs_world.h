@@ -185,8 +185,8 @@ class JobsWorld {
   std::map<JobId, Pairs> shown_;
   std::map<JobId, Timestamp> shown_at_;
   std::map<JobId, Timestamp> written_;  // the newest write when it was submitted
-  std::set<JobId> swept_;
-  std::map<JobId, Pairs> standing_;                        // the output of the last run
+  std::map<JobId, Timestamp> swept_;    // the submission time of the last run that was swept
+  std::map<JobId, Pairs> standing_;     // the output of the last run
   std::map<std::pair<JobId, TaskId>, uint64_t> accepted_;  // the attempt whose output counts
   std::map<std::pair<JobId, TaskId>, Hash> hashes_;
   std::map<std::pair<JobId, TaskId>, uint64_t> injected_;

@@ -90,7 +90,7 @@ void JobsWorld::CheckProgress() {
       auto status = replica.coordinator->Status(id, scheduler_.now());
       if (!status.ok()) Fail("no status of a job");
       for (const PhaseStatus& phase : status->phases) {
-        uint64_t& last = replica.progress[{id, entry.job.standing.runs, phase.phase}];
+        uint64_t& last = replica.progress[{id, entry.job.run(), phase.phase}];
         if (phase.bytes_done < last || phase.bytes_done > phase.bytes) {
           Fail(absl::StrCat("progress of job ", id.value(), " fell from ", last, " to ",
                             phase.bytes_done, " of ", phase.bytes));

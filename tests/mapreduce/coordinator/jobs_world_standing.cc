@@ -15,10 +15,14 @@ bool JobsWorld::IsEarlierRun(const JobKey& job) const {
   return entry != nullptr && job.submitted < entry->job.run_submitted();
 }
 
-// Whenever the job rests, its output must be that of a full run at the time that it names.
+// Whenever the job rests without a failure, its output must be that of a full run at the time that
+// it names.
 void JobsWorld::ObserveRuns(const Command& command, const Entry& entry) {
   JobId id = command.job;
-  if (command.kind == CommandKind::kEnd && entry.job.IsResting()) {
+  const bool failed = !entry.job.standing.failure.empty();
+  if (command.kind == CommandKind::kRenew && failed && staged_.contains(id))
+    Fail("a failed run has left its staged rows");
+  if (command.kind == CommandKind::kEnd && entry.job.IsResting() && !failed) {
     if (!shown_.contains(id)) Fail("a run has ended without its output");
     standing_[id] = shown_.extract(id).mapped();
     std::sort(standing_[id].begin(), standing_[id].end());
@@ -37,7 +41,7 @@ void JobsWorld::ObserveRuns(const Command& command, const Entry& entry) {
   };
   std::erase_if(accepted_, is_reset);
   std::erase_if(hashes_, is_reset);
-  if (!entry.job.IsResting()) return;
+  if (!entry.job.IsResting() || failed) return;
   Reference reference = RunAtOnce(*entry.spec, input);
   std::sort(reference.rows.begin(), reference.rows.end());
   if (standing_.at(id) != reference.rows || entry.job.bad_count != reference.bad)
@@ -49,6 +53,11 @@ void JobsWorld::ObserveRuns(const Command& command, const Entry& entry) {
 void JobsWorld::CancelCurrentJobs() {
   for (const auto& [id, entry] : state().jobs()) {
     if (!entry.job.IsResting() || data_.Read({}, entry.job.pin) != data_.Read({}, kTimestampMax))
+      continue;
+    // A failure must end with its cause. A deadline may never be met.
+    const JobSpec& spec = *entry.spec;
+    if (!entry.job.standing.failure.empty() && spec.limits.deadline_ms == 0 &&
+        RunAtOnce(spec, inputs_.at(id)).bad <= spec.limits.bad_records)
       continue;
     cancelled_.insert(id);
     replicas_[leader_].coordinator->Cancel(id, "up to date", [](const absl::Status&) {});

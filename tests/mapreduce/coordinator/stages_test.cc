@@ -71,7 +71,7 @@ class StagesTest : public testing::Test {
   uint64_t attempt_ = 0;
 };
 
-TEST_F(StagesTest, AGraphMustBeATreeThatScansOnlyTheInputs) {
+TEST_F(StagesTest, AGraphMustBeAcyclicAndScanOnlyTheInputs) {
   auto error_after = [this](const std::function<void(std::vector<Stage>&)>& change) {
     Command command{.kind = CommandKind::kGraph, .job = JobId(1), .graph = JoinGraph()};
     change(command.graph.stages);
@@ -80,8 +80,13 @@ TEST_F(StagesTest, AGraphMustBeATreeThatScansOnlyTheInputs) {
   using testing::HasSubstr;
   EXPECT_THAT(error_after([](auto& s) { s[0].scan->end = "b0"; }), HasSubstr("job's inputs"));
   EXPECT_THAT(error_after([](auto& s) { s[2].scan->end = ""; }), HasSubstr("job's inputs"));
-  EXPECT_THAT(error_after([](auto& s) { s[3].inputs = {2, 0}; }), HasSubstr("is read 2 times"));
-  EXPECT_THAT(error_after([](auto& s) { s[2].broadcasts = {}; }), HasSubstr("is read 0 times"));
+  EXPECT_THAT(error_after([](auto& s) { s[3].inputs = {2, 2}; }), HasSubstr("twice"));
+  EXPECT_THAT(error_after([](auto& s) {
+                s[3].inputs = {2, 0};
+                s[3].tasks = s[1].tasks + 1;
+              }),
+              HasSubstr("different numbers of partitions"));
+  EXPECT_THAT(error_after([](auto& s) { s[2].broadcasts = {}; }), HasSubstr("is not read"));
   EXPECT_THAT(error_after([](auto& s) { s[1].inputs = {1}; }), HasSubstr("does not precede"));
   EXPECT_THAT(error_after([](auto& s) { s[3].tasks = 0; }), HasSubstr("has 0 tasks"));
   EXPECT_THAT(error_after([](auto& s) { s[2].inputs.swap(s[2].broadcasts); }),

@@ -104,9 +104,10 @@ std::vector<StoreId> JobsWorld::WorldPort::Holders(const Slice& slice) {
   return {holders.begin(), holders.end()};
 }
 
-absl::StatusOr<Staged> JobsWorld::WorldPort::StageNow(JobId job, const JobSpec& spec,
+absl::StatusOr<Staged> JobsWorld::WorldPort::StageNow(const JobKey& key, const JobSpec& spec,
                                                       const std::vector<Winner>& winners) {
-  if (world_->swept_.count(job) != 0) {
+  const JobId job = key.id;
+  if (world_->swept_.contains(job) && key.submitted <= world_->swept_.at(job)) {
     return absl::FailedPreconditionError("what was staged is swept already");
   }
   Staged staged;
@@ -136,7 +137,7 @@ void JobsWorld::WorldPort::Stage(const JobKey& job, const JobSpec& spec,
                                  const std::vector<Winner>& winners, Done<Staged> done) {
   Call<Staged>(std::move(done), [this, job, spec, winners]() -> absl::StatusOr<Staged> {
     if (world_->IsEarlierRun(job)) return absl::FailedPreconditionError("the run is over");
-    return StageNow(job.id, spec, winners);
+    return StageNow(job, spec, winners);
   });
 }
 
@@ -166,8 +167,9 @@ void JobsWorld::WorldPort::Publish(const JobKey& key, const JobSpec&, Timestamp 
 
 void JobsWorld::WorldPort::Sweep(const JobKey& key, const JobSpec&, bool published,
                                  Done<Nothing> done) {
-  Call<Nothing>(std::move(done), [this, job = key.id, published]() -> absl::StatusOr<Nothing> {
-    world_->swept_.insert(job);
+  Call<Nothing>(std::move(done), [this, key, job = key.id, published]() -> absl::StatusOr<Nothing> {
+    world_->swept_[job] = std::max(world_->swept_[job], key.submitted);
+    if (world_->IsEarlierRun(key)) return Nothing();
     world_->staged_.erase(job);
     if (published != (world_->shown_.count(job) != 0)) {
       world_->Fail("swept as published and was not, or the other way round");

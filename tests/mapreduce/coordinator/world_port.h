@@ -34,7 +34,7 @@ class JobsWorld::WorldPort : public Port {
   void CutRange(const KeyRange& range, Timestamp at, size_t rows, std::vector<Slice>* slices) const;
   // Advances the data's clock, and records the job's input for the checks.
   void PinInput(JobId job, const JobSpec& spec, Timestamp at);
-  absl::StatusOr<Staged> StageNow(JobId job, const JobSpec& spec,
+  absl::StatusOr<Staged> StageNow(const JobKey& key, const JobSpec& spec,
                                   const std::vector<Winner>& winners);
 
   JobsWorld* const world_;

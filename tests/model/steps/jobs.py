@@ -86,14 +86,21 @@ def delete_standing_output(world):
     world.kvctl("delete", "--prefix", STANDING_OUTPUT)
 
 
-@step("health", 0.5)
+@step("health, sql, Jobs.ListViews", 0.5)
 def poison_standing_job(world):
+    """Readers are warned while a run fails, and the job recovers with its input."""
     if not world.model.standing or world.model.stopped:
         return
+    # A failure of the first run would end the job.
+    shown = "kvctl -o json job show $standing | jq -e '.standing.{}' >/dev/null"
+    world.shell.run(line("await", shown.format("runs")))
     world.kvctl("put", f"{STANDING_INPUT}{POISON}", POISON)
-    world.shell.run("await 'has_state $standing FAILED'")
+    world.shell.run(line("await", shown.format("failure | length > 0")))
     eventually(lambda: require(world.shell.holds("kvctl health | grep -q standing"),
                                "health hides a failed standing job"), 30)
+    views = world.call("Jobs.ListViews", range={"start": STANDING_OUTPUT.encode()}).views
+    require(any("failed" in view.warning for view in views), "a stale view has no warning")
+    count = world.kvctl("sql", f"SELECT count(*) FROM kv('{STANDING_OUTPUT}')")
+    require("is stale" in count.err, "a query of a stale view has no warning")
     world.kvctl("delete", f"{STANDING_INPUT}{POISON}")
-    world.kvctl("job", "cancel", world.variable("standing"), codes=None)
-    world.model.standing = ""
+    world.shell.run(line("await", shown.format("failure | length == 0")))

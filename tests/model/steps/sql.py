@@ -2,7 +2,7 @@
 from checks import check_table
 from model import DATA, Row, under
 from registry import FLAG, USERS, step
-from shell import require, require_equal
+from shell import line, require, require_equal
 from steps.tables import IMPORTED, OUTPUT
 from world import DENIED
 
@@ -76,3 +76,39 @@ def create_table(world, table, replace):
             world.data.rows[f"{OUTPUT}#{shop}"] = Row(
                 OUTPUT, ("sql",), sum(row.qty for row in own), sum(row.price for row in own), shop)
     check_table(world, OUTPUT)
+
+
+def drop_and_undo(world, statement, prefix):
+    world.shell.run(line("kvctl", "sql", statement) + f" 2>&1 | grep -o 'undo {prefix} .*' >undo")
+    require_equal(under(world.scan(), prefix), {}, "the keys of a dropped table")
+    world.shell.run("xargs kvctl <undo")
+
+
+@step("sql, undo", table=["u/"])
+def drop_table(world, table):
+    if own_rows(world, table):
+        drop_and_undo(world, f'DROP TABLE "{table}"', table)
+        check_table(world, table)
+
+
+@step("sql, undo, get", table=IMPORTED)
+def view_of_table(world, table):
+    """A view has a key for each group, and the undo of its DROP resumes its job."""
+    if not (rows := own_rows(world, table)):
+        return
+    world.kvctl("sql", "CREATE MATERIALIZED VIEW view AS SELECT shop, sum(qty::bigint)"
+                f' FROM "{table}" GROUP BY shop')
+    drop_and_undo(world, "DROP MATERIALIZED VIEW view", "view/")
+    shop = rows[0].shop
+    require_equal(world.kvctl("get", f"view/{shop}").out.strip(),
+                  f"{shop},{sum(row.qty for row in rows if row.shop == shop)}", "a view's row")
+    world.kvctl("sql", "DROP MATERIALIZED VIEW view")
+
+
+@step("sql", table=IMPORTED)
+def query_with_shared_rows(world, table):
+    """A WITH query with two readers, a window and a set operation."""
+    if rows := own_rows(world, table):
+        statement = (f'WITH s AS (SELECT shop, count(*) AS n FROM "{table}" GROUP BY shop)'
+                     " SELECT sum(n) OVER () FROM s UNION SELECT sum(n) FROM s")
+        require_equal(query(world, statement), [[len(rows)]], "a query with shared rows")

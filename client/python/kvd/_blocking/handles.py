@@ -117,6 +117,7 @@ class SqlResult(Facade[aio.SqlResult]):
     types = Attribute[list[str]]()
     row_count = Attribute[int]()
     skipped = Attribute[int]()
+    warnings = Attribute[list[str]]()
     all = blocking(aio.SqlResult.all)
     to_pandas = blocking(aio.SqlResult.to_pandas)
 
@@ -136,4 +137,5 @@ class Jobs(Facade[aio.Jobs]):
     dry_run = blocking(aio.Jobs.dry_run)
     get = returning(Job, plain(aio.Jobs.get))
     functions = blocking(aio.Jobs.functions)
+    views = blocking(aio.Jobs.views)
     list = blocking(aio.Jobs.list)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "mapreduce/dataflow/fold.h"
 #include "mapreduce/dataflow/runs.h"
 #include "mapreduce/sql/program/row_codec.h"
@@ -11,6 +12,7 @@ namespace kvd::sql {
 namespace {
 
 constexpr const char* kSatisfied = "the query has enough rows";
+constexpr const char* kExpressionError = "kvd.sql.expression";
 
 }  // namespace
 
@@ -40,6 +42,10 @@ absl::Status StatusOf(const Context& context) {
   return context.failed() ? absl::InvalidArgumentError(context.error) : absl::OkStatus();
 }
 
+bool IsExpressionError(const absl::Status& status) {
+  return status.GetPayload(kExpressionError).has_value();
+}
+
 absl::Status MalformedRow() {
   return absl::InternalError("a row of an earlier stage is malformed");
 }
@@ -58,7 +64,10 @@ absl::Status Projection::Evaluate(const Batch& batch) {
   result_.columns.clear();
   for (Evaluator& evaluator : evaluators_)
     result_.columns.push_back(evaluator.Evaluate(batch, context_));
-  return StatusOf(context_);
+  if (!context_.failed()) return absl::OkStatus();
+  absl::Status error = absl::InvalidArgumentError(std::exchange(context_.error, ""));
+  error.SetPayload(kExpressionError, absl::Cord());
+  return error;
 }
 
 void Projection::AppendKeys(size_t row, size_t columns, std::string* out) const {

@@ -2,7 +2,9 @@
 // sink. The batches depend on the input rows alone, so that all attempts write the same bytes.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -17,7 +19,9 @@ namespace kvd::sql {
 
 // The state that the operators of a task share.
 struct TaskContext {
-  Context NewContext() const { return {.zone = zone, .now = settings.now}; }
+  Context NewContext() const {
+    return {.zone = zone, .now = settings.now, .used_zones = &used_zones};
+  }
   // Merges the outputs of earlier stages. Pairs of equal keys come in the order of `stages`.
   absl::Status ReadStages(const std::vector<uint32_t>& stages,
                           const std::function<absl::Status(mapreduce::PairStream*)>& read);
@@ -27,13 +31,15 @@ struct TaskContext {
   absl::TimeZone zone;
   mapreduce::WriteBudget disk;
   std::vector<mapreduce::BadRecordPayload> skipped;
+  std::map<std::string, int64_t> doubts;  // see doubt_counters.h
+  mutable std::vector<absl::TimeZone> used_zones;
 };
 
 class Consumer {
  public:
   virtual ~Consumer() = default;
-  // The batch has 1 to kBatchRowsMax rows, and is valid only during the call. An error ends the
-  // task, except for Satisfied().
+  // The batch has 1 to kBatchRowsMax rows, and is valid only during the call. After an error for
+  // which IsExpressionError holds, further batches may follow. Any other status ends the task.
   virtual absl::Status Push(const Batch& batch) = 0;
 };
 
@@ -48,6 +54,8 @@ bool IsSatisfied(const absl::Status& status);
 
 // The context's error, if any.
 absl::Status StatusOf(const Context& context);
+// Whether a Projection has failed for a value of its batch.
+bool IsExpressionError(const absl::Status& status);
 absl::Status MalformedRow();
 
 // Evaluates several expressions over the same batches.

@@ -3,11 +3,12 @@ from __future__ import annotations
 
 import contextlib
 import inspect
+import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from typing import Any, Concatenate, ParamSpec
 
 from kvd import errors
-from kvd._core.arguments import Duration, seconds
+from kvd._core.arguments import Data, Duration, prefix_end, seconds, to_bytes
 from kvd._core.batch.data_frame import to_data_frame, typed_data_frame
 from kvd._core.batch.job_spec import job_spec
 from kvd._core.batch.sql_values import row_parser
@@ -35,6 +36,7 @@ class Job:
 
     def __init__(self, session: Session, id: int) -> None:
         self._session, self.id = session, id
+        self._warned = False
 
     async def status(self) -> JobStatus:
         request = v1.GetJobRequest(job_id=self.id)
@@ -50,10 +52,17 @@ class Job:
             if status.state in ("failed", "cancelled"):
                 raise errors.JobFailed(f"job {self.id} {status.state}: {status.reason}")
             if status.state == "done" or status.details["standing"]["runs"]:
+                self._warn(status)
                 return status
             if (elapsed := io.now() - began) >= limit:
                 raise errors.WaitTimeout(f"job {self.id} is still {status.state}")
             await io.sleep(min(max(elapsed / 20, POLL_SECONDS_MIN), POLL_SECONDS_MAX))
+
+    def _warn(self, status: JobStatus) -> None:
+        if not self._warned:
+            self._warned = True
+            for text in status.details["warnings"]:
+                warnings.warn(f"job {self.id}: {text}", errors.ResultWarning, stacklevel=2)
 
     async def _watch_briefly(self) -> None:
         """Sees the end of a short job without the delay of polling."""
@@ -174,6 +183,14 @@ class Jobs:
     async def functions(self) -> dict[str, Any]:
         """The built-in functions and templates, as the fields of kvd.v1.ListFunctionsResponse."""
         return to_dict(await self._session.call("Jobs/ListFunctions", v1.ListFunctionsRequest()))
+
+    async def views(self, prefix: Data = b"") -> list[dict[str, Any]]:
+        """The materialized views with keys under the prefix, as the fields of
+        kvd.v1.ListViewsResponse.View. `warning` is empty unless the view has failed or lags."""
+        start = to_bytes(prefix, "prefix")
+        request = v1.ListViewsRequest(range={"start": start, "end": prefix_end(start)})
+        response = await self._session.call("Jobs/ListViews", request)
+        return [to_dict(view) for view in response.views if not view.dropped]
 
     async def list(self, *, open: bool = False, limit: int = 100,
                    before: int = 0) -> list[JobStatus]:

@@ -30,6 +30,8 @@ class SqlResult:
         """The rows that a SELECT returns, or that a CREATE TABLE has written."""
         self.skipped: int = details.get("bad_count", 0)
         """The bad records that were skipped."""
+        self.warnings: list[str] = details.get("warnings", [])
+        """Reasons to doubt the rows, such as a stale view. Each is also a `kvd.ResultWarning`."""
 
     async def __aiter__(self) -> AsyncIterator[Row]:
         for line in self._plan:

@@ -12,7 +12,7 @@ import { Alert, Card, Empty, Facts, Heading, KeyLink, Loaded, PrefixLink } from 
 import { StatementError } from "../../ui/statement_error";
 import { Paged, Table } from "../../ui/table";
 import { Result } from "./result";
-import { Inputs, State, elapsed, isOver, lag } from "./status";
+import { Inputs, State, Warnings, elapsed, isOver, lag } from "./status";
 import { Timeline } from "./timeline";
 
 function Summary({ job }: { job: v1.JobStatus }): ReactNode {
@@ -32,6 +32,7 @@ function Summary({ job }: { job: v1.JobStatus }): ReactNode {
         ) : (
           <p>{sentence(job.reason)}</p>
         ))}
+      <Warnings job={job} />
       {query && <pre>{query.text}</pre>}
       <Facts
         facts={{

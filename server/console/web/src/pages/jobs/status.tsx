@@ -4,7 +4,7 @@ import { storeNow } from "../../api/session";
 import type { Tone } from "../../api/stores";
 import { showKey } from "../../text/bytes";
 import { duration, millisOf } from "../../text/format";
-import { Badge, PrefixLink } from "../../ui/blocks";
+import { Alert, Badge, PrefixLink } from "../../ui/blocks";
 
 const TONES: Partial<Record<v1.JobStatus.State, Tone>> = {
   RUNNING: "info",
@@ -22,11 +22,16 @@ function isIdle(job: v1.JobStatus): boolean {
 }
 
 export function State({ job }: { job: v1.JobStatus }): ReactNode {
+  if (job.standing?.failure && !isOver(job)) return <Badge tone="bad">retrying</Badge>;
   return isIdle(job) ? (
     <Badge tone="good">idle</Badge>
   ) : (
     <Badge tone={TONES[job.state] ?? "neutral"}>{job.state.toLowerCase()}</Badge>
   );
+}
+
+export function Warnings({ job }: { job: v1.JobStatus }): ReactNode {
+  return job.warnings.map((warning) => <Alert key={warning}>{warning}</Alert>);
 }
 
 export function Inputs({ job }: { job: v1.JobStatus }): ReactNode {

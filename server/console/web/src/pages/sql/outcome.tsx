@@ -9,9 +9,13 @@ import { plural, sentence } from "../../text/format";
 import { Alert, Card, Loaded, PrefixLink } from "../../ui/blocks";
 import { StatementError } from "../../ui/statement_error";
 import { Result } from "../jobs/result";
-import { State, elapsed, isOver } from "../jobs/status";
+import { State, Warnings, elapsed, isOver } from "../jobs/status";
 
 const PAUSE_MS_MAX = 100;
+
+export function drops(output?: v1.JobOutput): boolean {
+  return output?.drop === "DROP_TABLE" || output?.drop === "DROP_VIEW";
+}
 
 function isSettled(job: v1.JobStatus): boolean {
   return isOver(job) || job.standing !== undefined;
@@ -58,6 +62,8 @@ function Status({ job }: { job: v1.JobStatus }): ReactNode {
     return <StatementError statement={job.spec?.query?.text} message={job.reason} />;
   if (job.state === "CANCELLED") return <p>The job was cancelled.</p>;
   if (!isSettled(job)) return <Progress job={job} />;
+  if (job.standing?.failure) return <Alert>{job.reason || job.standing.failure}</Alert>;
+  if (drops(job.spec?.output)) return <p>{output} is dropped.</p>;
   if (job.standing) return <p>The job keeps {output} up to date until it is cancelled.</p>;
   return (
     <p>
@@ -87,11 +93,14 @@ export function Outcome({ job_id }: { job_id: string }): ReactNode {
             }
           >
             <Status job={job} />
+            <Warnings job={job} />
             {job.bad_count !== "0" && (
               <p className="note">Skipped {plural(job.bad_count, "bad record")}.</p>
             )}
           </Card>
-          {(job.state === "DONE" || (job.standing && !isOver(job))) && <Result job={job} />}
+          {(job.state === "DONE" || (job.standing && !isOver(job))) && !drops(job.spec?.output) && (
+            <Result job={job} />
+          )}
         </>
       )}
     </Loaded>

@@ -8,7 +8,7 @@ import { kvctl } from "../../text/kvctl";
 import { ActionDialog, useShowDialog } from "../../ui/action";
 import { Card, Check, Heading } from "../../ui/blocks";
 import { StatementError } from "../../ui/statement_error";
-import { Outcome } from "./outcome";
+import { Outcome, drops } from "./outcome";
 import { TableList } from "./table_list";
 
 /** A response that needs no job. */
@@ -32,6 +32,19 @@ function CreateDialog({ spec, output }: { spec: v1.JobSpec; output: v1.JobOutput
     >
       <Check label={`Replace all keys under ${prefix}`} value={replace} onChange={setReplace} />
     </ActionDialog>
+  );
+}
+
+function DropDialog({ spec, output }: { spec: v1.JobSpec; output: v1.JobOutput }): ReactNode {
+  const kind = output.drop === "DROP_VIEW" ? "materialized view" : "table";
+  return (
+    <ActionDialog
+      title={`Drop the ${kind} ${showKey(atob(output.prefix))}`}
+      verb="Drop"
+      danger
+      command={kvctl("sql", spec.query?.text ?? "")}
+      run={() => submit(spec)}
+    />
   );
 }
 
@@ -66,6 +79,8 @@ export function Sql(): ReactNode {
       if (!spec) throw new Error("the store has returned no job");
       if (explain || explainOnly)
         setReply({ plan: (await call("Jobs/ExplainQuery", { spec })).lines });
+      else if (spec.output && drops(spec.output))
+        showDialog(<DropDialog spec={spec} output={spec.output} />);
       else if (spec.output?.prefix) showDialog(<CreateDialog spec={spec} output={spec.output} />);
       else await submit(spec);
     } catch (error) {
