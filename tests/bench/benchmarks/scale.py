@@ -1,6 +1,7 @@
 """Costs by the number of groups, shards and stores; shard moves; the repair of a lost store."""
 import contextlib
 import random
+import statistics
 import time
 from typing import Any
 
@@ -228,3 +229,48 @@ def more_stores(share: float = 0.2, seconds: float = 20.0, text_mb: int = 30) ->
             cluster.start(n)
         yield f"The cluster was balanced {await_balance(cluster) - joined:.0f} s after the join."
         yield [6, *capacity(cluster, seconds, share)]
+
+
+JOIN = ("SELECT count(*), sum(o.amount), max(c.name) FROM orders o"
+        " JOIN customers c ON c.id = o.customer")
+
+
+def import_job_inputs(cluster: Kvd, text_mb: int, orders: int) -> None:
+    chance, file = random.Random(1), cluster.home / "input"
+    words = [chance.randbytes(3).hex() for _ in range(10_000)]
+    lines = [" ".join(chance.choices(words, k=143)) + "\n" for _ in range(10_000)]
+    file.write_text("".join(chance.choices(lines, k=text_mb * 1000)))
+    cluster.long_ctl("import", file, "--prefix", "text/", "--format", "text")
+    customers = orders // 5
+    file.write_text("id,name\n" + "".join(f"{n},name{n}\n" for n in range(customers)))
+    cluster.long_ctl("import", file, "--prefix", "customers/", "--format", "csv")
+    file.write_text("customer,amount\n" + "".join(
+        f"{chance.randrange(customers)},{n % 1000}\n" for n in range(orders)))
+    cluster.long_ctl("import", file, "--prefix", "orders/", "--format", "csv")
+
+
+@benchmark("Job", "Three stores, s", "Six stores, s", "Speed-up", minutes=10,
+           smoke={"text_mb": 1, "orders": 1000, "rounds": 1})
+def jobs_on_more_stores(share: float = 0.25, text_mb: int = 400, orders: int = 5_000_000,
+                        rounds: int = 3) -> Rows:
+    """Two clusters take turns. Each store has a CPU quota of `share` cores. Requires root."""
+    jobs = {f"Word count of {text_mb} MB": ["job", "run", "word-count", "--input", "prefix:text/"],
+            f"Join of {orders:,} with {orders // 5:,} rows": ["sql", JOIN]}
+
+    def measure(cluster: Kvd, words: list[str]) -> float:
+        before = cluster.cpu_seconds()
+        seconds = timed(cluster.long_ctl, *words)
+        note("quota used:", *(f"{(b - a) / (share * seconds):.0%}"
+                              for a, b in zip(before, cluster.cpu_seconds())))
+        return seconds
+    with contextlib.ExitStack() as stack:
+        clusters = [stack.enter_context(Kvd(size, limit=Limit("cpu", share))) for size in (3, 6)]
+        for cluster in clusters:
+            import_job_inputs(cluster, text_mb, orders)
+        for cluster in clusters:
+            await_balance(cluster)
+            cluster.await_compactions()
+        for label, words in jobs.items():
+            three, six = alternate(clusters, rounds, lambda cluster: measure(cluster, words))
+            yield [label, statistics.median(three), statistics.median(six),
+                   median_ratio(three, six)]
