@@ -251,7 +251,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A continuous job has failed, and its output is no longer updated. Fix the cause and resubmit the job with the same output, or acknowledge the failure with kvctl job cancel."
+          summary: "A run of a continuous job has failed, so its output is stale. The job recovers when the cause is fixed; if it has ended, resubmit it. kvctl job cancel acknowledges the failure."
           command: "kvctl health"
           runbook: "runbook.md#standingjobfailed"
       - alert: StandingJobBehind

@@ -199,7 +199,7 @@ void AddCellOptions(CLI::App* command, ImportArgs* args) {
                        ? ""
                        : "it is " + mark + ", but must be a comma or a point";
           },
-          "{,|.}"))
+          ""))
       ->group(kWithPrefix);
   command
       ->add_flag("--add-columns", args->add_columns,
