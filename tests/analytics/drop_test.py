@@ -36,7 +36,7 @@ class Drop(unittest.TestCase):
     def test_other_objects_are_not_dropped(self):
         store = self.store
         store.ctl("put", "plain/key", "value")
-        store.ctl("collection", "put", "members", "ann", "{}")
+        store.ctl("collection", "put", "members", "ann", '{"n": 1}')
         store.ctl("table", "infer", "members")
         store.load("shop/orders", "n\n1\n")
         for statement, cause in {
