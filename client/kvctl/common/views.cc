@@ -2,7 +2,7 @@
 
 #include <iostream>
 
-#include "client/kvctl/text/format.h"
+#include "client/kvctl/text/sql_text.h"
 #include "kvd/v1/jobs.grpc.pb.h"
 
 namespace kvd::kvctl {
