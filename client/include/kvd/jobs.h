@@ -178,8 +178,6 @@ struct JobStatus {
   uint64_t input_bytes = 0;
   uint64_t output_records = 0;
   uint64_t output_bytes = 0;
-  // Reasons to doubt the result, such as an input that is a stale view.
-  std::vector<std::string> warnings = {};
 };
 
 struct JobListOptions {
@@ -261,7 +259,7 @@ struct JobView {
   std::string prefix;
   uint64_t current = 0;  // the rows reflect the input at this timestamp; 0: unknown
   std::chrono::milliseconds age{0};
-  std::string warning;  // empty unless the view has failed or lags
+  std::string warning;  // empty unless the view is stale or incomplete
 };
 
 class Jobs {
@@ -305,6 +303,10 @@ class Jobs {
   // The views that have keys with this prefix. Requires the permission to read the prefix.
   virtual absl::StatusOr<std::vector<JobView>> Views(std::string_view /*prefix*/) {
     return absl::UnimplementedError("this implementation does not list views");
+  }
+  // Reasons to doubt the job's result, such as an input that is a stale view.
+  virtual absl::StatusOr<std::vector<std::string>> Warnings(uint64_t /*job*/) {
+    return absl::UnimplementedError("this implementation does not report warnings");
   }
 };
 

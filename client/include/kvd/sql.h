@@ -61,9 +61,10 @@ class SqlResult {
   // OK if all rows were read. Valid once Next has returned false.
   virtual absl::Status status() const = 0;
   // `bad_count` is the number of skipped bad records, and `output_records` the number of rows that
-  // a SELECT returns or a CREATE TABLE has written. `warnings` names stale views and other
-  // reasons to doubt the rows. EXPLAIN has no job: the id is 0.
+  // a SELECT returns or a CREATE TABLE has written. EXPLAIN has no job: the id is 0.
   virtual const JobStatus& job() const = 0;
+  // Reasons to doubt the rows, such as an input that is a stale view.
+  virtual std::vector<std::string> warnings() const { return {}; }
 };
 
 // Thread-safe; all methods block. They fail with INVALID_ARGUMENT if the statement is not valid,

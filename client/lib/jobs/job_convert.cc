@@ -215,7 +215,6 @@ JobStatus FromMessage(const v1::JobStatus& message) {
   status.input_bytes = message.input_bytes();
   status.output_records = message.output_records();
   status.output_bytes = message.output_bytes();
-  status.warnings.assign(message.warnings().begin(), message.warnings().end());
   return status;
 }
 

@@ -91,6 +91,15 @@ class JobsImpl : public Jobs {
     return views;
   }
 
+  absl::StatusOr<std::vector<std::string>> Warnings(uint64_t job) override {
+    v1::GetJobRequest request;
+    request.set_job_id(job);
+    auto response = client_->Call(&Stub::GetJob, request);
+    if (!response.ok()) return response.status();
+    const auto& warnings = response->job().warnings();
+    return std::vector<std::string>(warnings.begin(), warnings.end());
+  }
+
   absl::Status Cancel(uint64_t job, std::string_view reason) override {
     v1::CancelJobRequest request;
     request.set_job_id(job);

@@ -16,6 +16,7 @@ class QueryResult : public SqlResult {
   QueryResult(std::shared_ptr<JobsClient> client, const v1::JobStatus& job)
       : client_(std::move(client)),
         job_(FromMessage(job)),
+        warnings_(job.warnings().begin(), job.warnings().end()),
         parser_(static_cast<size_t>(job.output_columns_size())) {
     for (int i = 0; i < job.output_columns_size(); ++i) {
       columns_.push_back(
@@ -41,10 +42,12 @@ class QueryResult : public SqlResult {
   const Row& row() const override { return parser_.cells(); }
   absl::Status status() const override { return status_; }
   const JobStatus& job() const override { return job_; }
+  std::vector<std::string> warnings() const override { return warnings_; }
 
  private:
   const std::shared_ptr<JobsClient> client_;
   const JobStatus job_;
+  const std::vector<std::string> warnings_;
   std::vector<SqlColumn> columns_;
   std::optional<ResultReader> reader_;  // empty after the last row
   v1::FetchResultResponse page_;
