@@ -47,7 +47,7 @@ kvd_folder(functions
   PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_mapreduce_functions_query ${KVD_RE2})
 
 # The replicated state of jobs. Pure.
-kvd_folder(coordinator/state DEPS kvd_proto_types)
+kvd_folder(coordinator/state DEPS kvd_proto_types PRIVATE_DEPS kvd_mapreduce_interface)
 
 # The shares of submitters in slots and in the rate of writing. Pure.
 kvd_folder(coordinator/shares DEPS kvd_mapreduce_coordinator_state kvd_proto_foundation_runtime)

@@ -4,8 +4,8 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/coordinator/input_check.h"
 #include "mapreduce/coordinator/state/admission.h"
+#include "mapreduce/coordinator/state/input_check.h"
 #include "mapreduce/coordinator/state/stages.h"
 #include "mapreduce/coordinator/view_states.h"
 

@@ -135,8 +135,7 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl cert issue --help", "1m", ""},
     {Kind::kStandingJobFailed, "standing-job-failed", kWarning, Scope::kCluster,
      "A run of a continuous job has failed, so its output is stale. The job recovers when the "
-     "cause "
-     "is fixed; if it has ended, resubmit it. kvctl job cancel acknowledges the failure.",
+     "cause is fixed; if it has ended, resubmit it. kvctl job cancel acknowledges the failure.",
      "kvctl job show {name}", "0s", ""},
     {Kind::kStandingJobBehind, "standing-job-behind", kWarning, Scope::kCluster,
      "The output of a continuous job is out of date, and the stores retain all history since its "

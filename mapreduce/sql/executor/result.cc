@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/shuffle_file.h"
-#include "mapreduce/sql/executor/group_row_key.h"
+#include "mapreduce/sql/executor/base/group_row_key.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/base/limits.h"
 

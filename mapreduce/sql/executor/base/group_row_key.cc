@@ -1,4 +1,4 @@
-#include "mapreduce/sql/executor/group_row_key.h"
+#include "mapreduce/sql/executor/base/group_row_key.h"
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/hash.h"

@@ -1,4 +1,4 @@
-#include "mapreduce/coordinator/input_check.h"
+#include "mapreduce/coordinator/state/input_check.h"
 
 #include <algorithm>
 
