@@ -464,7 +464,7 @@ TESTED_MUTANTS = {
     "sql_differential_test": [
         ("sql: a narrowed scan omits the key at its upper bound", "mapreduce/sql/planner/key_range.cc",
          "range.end = (outcomes & kEqual) != 0 ? after : bound;", "range.end = bound;"),
-        ("sql: a partial sort keeps no rows for OFFSET", "mapreduce/sql/planner/stage_builder.cc",
+        ("sql: a partial sort keeps no rows for OFFSET", "mapreduce/sql/planner/stage_builder_sorts.cc",
          "std::min(ordering.offset + ordering.limit, kNoLimit)", "ordering.limit"),
     ],
     "sql_golden_test": [
