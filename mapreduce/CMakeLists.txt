@@ -12,8 +12,13 @@ kvd_folder(interface DEPS absl::status absl::statusor PRIVATE_DEPS kvd_proto_fou
 # Blocks, shuffle files and memory accounting.
 kvd_folder(dataflow/files DEPS kvd_proto_foundation_encryption xxhash PRIVATE_DEPS kvd_proto_types ${KVD_LZ4})
 
-# Aggregators and exact decimals.
-kvd_folder(dataflow/aggregate DEPS absl::statusor PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_proto_types)
+# SQL's types, with their text forms, order and arithmetic.
+kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS absl::strings kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
+
+# Aggregators, and the text and the encoding of their numbers.
+kvd_folder(dataflow/aggregate
+  DEPS absl::statusor kvd_mapreduce_sql_values
+  PRIVATE_DEPS absl::int128 absl::str_format kvd_mapreduce_dataflow_files kvd_proto_types)
 
 # Sorts, partitions and merges the output of map functions. Knows nothing of stores.
 kvd_folder(dataflow
@@ -23,28 +28,11 @@ kvd_folder(dataflow
 # Parsers of parameters, fields, JSON and words.
 kvd_folder(functions/parsing DEPS kvd_mapreduce_interface PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_SIMDJSON})
 
-# SQL's types, with their text forms, order and arithmetic.
-kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS absl::strings kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
-
 # SQL's scalar functions, operators and casts.
 kvd_folder(sql/functions DEPS kvd_mapreduce_sql_values PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_RE2} OpenSSL::Crypto)
 
 # Typed expressions, and their evaluation over batches of rows.
 kvd_folder(sql/expression DEPS kvd_mapreduce_sql_functions PRIVATE_DEPS kvd_proto_foundation_encoding)
-
-# The syntax of queries. kvctl takes the names of a result's columns from it.
-kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding)
-
-# Translates --select and --where into SQL expressions, and computes their aggregates.
-kvd_folder(functions/query
-  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing kvd_mapreduce_functions_query_syntax
-       kvd_mapreduce_sql_expression kvd_proto_foundation_encoding absl::flat_hash_set absl::time
-  PRIVATE_DEPS ${KVD_RE2})
-
-# The built-in functions and job templates.
-kvd_folder(functions
-  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing
-  PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_mapreduce_functions_query ${KVD_RE2})
 
 # The replicated state of jobs. Pure.
 kvd_folder(coordinator/state DEPS kvd_proto_types PRIVATE_DEPS kvd_mapreduce_interface)
@@ -84,6 +72,23 @@ kvd_folder(sql/executor/window DEPS kvd_mapreduce_sql_executor_aggregate)
 
 # Runs the tasks of a compiled query.
 kvd_folder(sql/executor DEPS kvd_mapreduce_sql_executor_base PRIVATE_DEPS kvd_mapreduce_sql_executor_window absl::flat_hash_map)
+
+# Runs operators in a reduce function, for one key at a time.
+kvd_folder(sql/executor/per_key DEPS kvd_mapreduce_sql_executor_aggregate PRIVATE_DEPS kvd_mapreduce_sql_executor)
+
+# The syntax of queries. kvctl takes the names of a result's columns from it.
+kvd_folder(functions/query/syntax DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding)
+
+# Translates --select and --where into SQL expressions and operators.
+kvd_folder(functions/query
+  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing kvd_mapreduce_functions_query_syntax
+       kvd_mapreduce_sql_executor_per_key kvd_proto_foundation_encoding absl::time
+  PRIVATE_DEPS ${KVD_RE2})
+
+# The built-in functions and job templates.
+kvd_folder(functions
+  DEPS kvd_mapreduce_dataflow_aggregate kvd_mapreduce_functions_parsing
+  PRIVATE_DEPS kvd_mapreduce_dataflow_files kvd_mapreduce_functions_query ${KVD_RE2})
 
 # Table descriptors of a job's input and output. Pure.
 kvd_folder(tables

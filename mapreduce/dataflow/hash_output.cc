@@ -32,7 +32,7 @@ HashOutput::HashOutput(MapOutputOptions options)
 HashOutput::~HashOutput() { Clear(); }
 
 void HashOutput::Clear() {
-  if (!aggregator_.fixed_size() || wide_) {
+  if (!aggregator_.fixed_size() || has_objects_) {
     for (size_t at = 0; at < used_;) {
       Entry* entry = At(static_cast<uint32_t>(at / 8));
       at += entry->size();
@@ -42,7 +42,7 @@ void HashOutput::Clear() {
   used_ = 0;
   count_ = 0;
   object_bytes_ = 0;
-  wide_ = false;
+  has_objects_ = false;
 }
 
 void HashOutput::NoteSlot(uint32_t hash, uint32_t offset) {
@@ -129,22 +129,29 @@ absl::Status HashOutput::Flush() {
     const Queued& pair = queue_[i];
     auto entry = Find({pair.key, pair.key_bytes}, pair.hash);
     if (!entry.ok()) return entry.status();
-    absl::Status status = aggregator_.AddDecimal(&(*entry)->state, pair.number);
-    wide_ = wide_ || (*entry)->state.IsWide();
-    if (!status.ok()) return status;
+    if (aggregator_.AddQuickly(&(*entry)->state, pair.number)) continue;
+    if (absl::Status added = AddNumberTo(*entry, pair.number); !added.ok()) return added;
   }
   queued_ = 0;
   return absl::OkStatus();
 }
 
-absl::Status HashOutput::AddNumber(std::string_view key, Decimal number) {
+// The next insertion spills if the state's object has filled the memory.
+absl::Status HashOutput::AddNumberTo(Entry* entry, const sql::Value& number) {
+  const bool had_object = entry->state.has_object();
+  absl::Status status = aggregator_.AddNumber(&entry->state, number);
+  if (!had_object && entry->state.has_object()) {
+    has_objects_ = true;
+    object_bytes_ += aggregator_.MemoryBytes(entry->state);
+  }
+  return status;
+}
+
+absl::Status HashOutput::AddNumber(std::string_view key, const sql::Value& number) {
   auto hash = static_cast<uint32_t>(Hash64(key, kPartitionSeed));
   if (key.size() > sizeof(Queued::key)) {
     auto entry = Find(key, hash);
-    if (!entry.ok()) return entry.status();
-    absl::Status status = aggregator_.AddDecimal(&(*entry)->state, number);
-    wide_ = wide_ || (*entry)->state.IsWide();
-    return status;
+    return entry.ok() ? AddNumberTo(*entry, number) : entry.status();
   }
   __builtin_prefetch(slots_.data() + size_t{hash & mask_} * sizeof(uint64_t));
   Queued& pair = queue_[queued_++];
@@ -158,7 +165,7 @@ absl::Status HashOutput::AddNumber(std::string_view key, Decimal number) {
 absl::Status HashOutput::AddTo(Entry* entry, std::string_view value) {
   uint64_t before = aggregator_.MemoryBytes(entry->state);
   absl::Status status = aggregator_.Add(&entry->state, value);
-  wide_ = wide_ || (aggregator_.fixed_size() && entry->state.IsWide());
+  has_objects_ = has_objects_ || entry->state.has_object();
   object_bytes_ += aggregator_.MemoryBytes(entry->state) - before;
   if (!status.ok() || used_ + slots_.size() + object_bytes_ <= memory_max_) return status;
   return Spill();
@@ -169,9 +176,8 @@ absl::Status HashOutput::Emit(std::string_view key, std::string_view value) {
   absl::Status status = Admit(key.size(), value.size());
   if (!status.ok()) return Fail(status);
   if (aggregator_.fixed_size()) {
-    auto number = aggregator_.NumberOf(value);
-    if (number.ok() || !aggregator_.takes_wide()) {
-      status = number.ok() ? AddNumber(key, *number) : number.status();
+    if (sql::Value number = aggregator_.NumberOf(value); !number.is_null()) {
+      status = AddNumber(key, number);
       return status.ok() ? status : Fail(status);
     }
   }

@@ -39,7 +39,7 @@ class HashOutput final : public MapOutput, private KeyTable {
 
   // A pair whose value became a number, on its way to its entry.
   struct Queued {
-    Decimal number;
+    sql::Value number;  // inline
     uint32_t hash;
     uint32_t key_bytes;
     char key[32];
@@ -65,7 +65,8 @@ class HashOutput final : public MapOutput, private KeyTable {
   absl::StatusOr<Entry*> Insert(std::string_view key, uint32_t hash);
   void Grow();
   void NoteSlot(uint32_t hash, uint32_t offset);
-  absl::Status AddNumber(std::string_view key, Decimal number);
+  absl::Status AddNumber(std::string_view key, const sql::Value& number);
+  absl::Status AddNumberTo(Entry* entry, const sql::Value& number);
   absl::Status AddTo(Entry* entry, std::string_view value);
   void Clear();
 
@@ -79,8 +80,8 @@ class HashOutput final : public MapOutput, private KeyTable {
   uint32_t mask_ = 0;
   std::unique_ptr<Queued[]> queue_;
   size_t queued_ = 0;
-  // Whether states may have become wide since the table was empty.
-  bool wide_ = false;
+  // Whether a state has had an object since the table was empty.
+  bool has_objects_ = false;
   // Of states beside their entries.
   uint64_t object_bytes_ = 0;
 };

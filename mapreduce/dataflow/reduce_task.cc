@@ -41,6 +41,8 @@ class ReduceTask {
   }
 
   absl::StatusOr<ReduceTaskResult> Run(std::vector<std::unique_ptr<BlockSource>> sources) {
+    if (options_.reduce != nullptr)
+      options_.reduce->AllowSpills({options_.directory, options_.memory_bytes / 2, &disk_});
     bool sort = options_.reduce != nullptr && !options_.reduce_keeps_order;
     return sort ? RunSorted(std::move(sources)) : RunOrdered(std::move(sources));
   }

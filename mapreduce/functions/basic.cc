@@ -5,10 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "mapreduce/dataflow/aggregate/decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 #include "mapreduce/dataflow/aggregate/number_key.h"
 #include "mapreduce/dataflow/files/hash.h"
 #include "mapreduce/functions/builtin.h"
+#include "mapreduce/sql/values/numeric.h"
+#include "mapreduce/sql/values/order.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -78,10 +80,17 @@ class Sample final : public MapFunction {
 };
 
 std::unique_ptr<MapFunction> MakeSample(ParameterReader* p) {
-  auto rate = ParseDecimal(p->Text("rate"));
-  bool fits = rate.ok() && *rate >= 0 && *rate <= kDecimalUnit;
-  if (!fits) p->Wrong("rate", "it must be a decimal number from 0 to 1");
-  auto below = fits ? static_cast<uint64_t>((*rate << 32) / kDecimalUnit) : 0;
+  auto rate = ParseNumber(p->Text("rate"), /*wide=*/false);
+  uint64_t below = 0;
+  if (rate.ok() && sql::NumericSign(rate->value()) >= 0 &&
+      sql::Compare(sql::Type::kNumeric, rate->value(), sql::Value::Integer(1)) <= 0) {
+    sql::Context context;
+    sql::Value share =
+        sql::MultiplyNumeric(rate->value(), sql::Value::Integer(int64_t{1} << 32), context);
+    below = sql::RoundNumeric(share, 0, sql::Rounding::kDown, context).integer;
+  } else {
+    p->Wrong("rate", "it must be a decimal number from 0 to 1");
+  }
   return std::make_unique<Sample>(below, p->Number("seed", 0, UINT32_MAX));
 }
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/parsing/field_reader.h"
 #include "mapreduce/functions/query/cells.h"

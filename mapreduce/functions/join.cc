@@ -1,5 +1,6 @@
 // join-sides and join-pairs: rows of two prefixes that belong together.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/parsing/field_reader.h"
+#include "mapreduce/sql/executor/per_key/key_join.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
@@ -15,8 +17,6 @@ namespace {
 // What stands in front of a value on its way to join-pairs.
 constexpr char kLeft = 'L';
 constexpr char kRight = 'R';
-// Of the values of one key.
-constexpr size_t kJoinedBytesMax = 64 << 20;
 
 class JoinSides final : public MapFunction {
  public:
@@ -94,53 +94,61 @@ std::unique_ptr<MapFunction> MakeJoinSides(ParameterReader* p) {
                     : std::make_unique<JoinSides>(std::move(right), std::move(left));
 }
 
-class JoinPairs final : public ReduceFunction {
+// An SQL join in which each side has one column, the value.
+class JoinPairs final : public ReduceFunction, private sql::Consumer {
  public:
   JoinPairs(bool keep_left, std::string separator, std::string no_right)
-      : keep_left_(keep_left), separator_(std::move(separator)), no_right_(std::move(no_right)) {}
+      : plan_{.kind = keep_left ? sql::JoinKind::kLeft : sql::JoinKind::kInner,
+              .left_width = 1,
+              .right_width = 1},
+        separator_(std::move(separator)),
+        no_right_(std::move(no_right)) {}
+
+  void AllowSpills(const SpillSpace& space) override { space_ = space; }
 
   absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
-    absl::Status status = Collect(key, values);
-    if (!status.ok()) return status;
-    if (right_.empty() && keep_left_) right_.push_back(no_right_);
-    for (const std::string& left : left_) {
-      for (const std::string& right : right_) {
-        pair_.assign(left).append(separator_).append(right);
-        status = out->Emit(key, pair_);
-        if (!status.ok()) return status;
-      }
-    }
-    return absl::OkStatus();
+    if (!join_) join_.emplace(&plan_, &task_.emplace(space_), static_cast<sql::Consumer*>(this));
+    key_ = key;
+    out_ = out;
+    absl::Status status = AddRows(values);
+    if (status.ok()) status = join_->EndKey();
+    if (!status.ok()) join_.reset();
+    return status;
   }
 
  private:
-  absl::Status Collect(std::string_view key, Values* values) {
-    left_.clear();
-    right_.clear();
-    size_t bytes = 0;
-    std::string_view value;
-    while (values->Next(&value)) {
-      bytes += value.size() + sizeof(std::string);
-      if (bytes > kJoinedBytesMax) {
-        return absl::ResourceExhaustedError(absl::StrCat(
-            "the rows to join on key ", Printable(key), " exceed ", kJoinedBytesMax,
-            " B, the limit of join-pairs; use a JOIN in kvctl sql, which spills to disk"));
-      }
-      char tag = value.empty() ? '\0' : value[0];
-      if (tag != kLeft && tag != kRight) {
+  absl::Status AddRows(Values* values) {
+    for (std::string_view value; values->Next(&value);) {
+      if (!value.starts_with(kLeft) && !value.starts_with(kRight)) {
         return absl::InvalidArgumentError(
-            absl::StrCat("a value of key ", Printable(key), " was not emitted by join-sides"));
+            absl::StrCat("a value of key ", Printable(key_), " was not emitted by join-sides"));
       }
-      (tag == kLeft ? left_ : right_).emplace_back(value.substr(1));
+      const sql::Value row = sql::Value::Bytes(value.substr(1));
+      if (absl::Status added = join_->AddRow(value[0] == kRight, {&row, 1}); !added.ok())
+        return added;
     }
     return values->status();
   }
 
-  const bool keep_left_;
+  // Receives the joined rows.
+  absl::Status Push(const sql::Batch& batch) override {
+    absl::Status status;
+    for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
+      const sql::Value& right = batch.columns[1][row];
+      pair_.assign(batch.columns[0][row].bytes()).append(separator_);
+      status = out_->Emit(key_, pair_.append(right.is_null() ? no_right_ : right.bytes()));
+    }
+    return status;
+  }
+
+  const sql::Join plan_;
   const std::string separator_;
   const std::string no_right_;
-  std::vector<std::string> left_;
-  std::vector<std::string> right_;
+  SpillSpace space_;
+  std::optional<sql::KeyTask> task_;
+  std::optional<sql::KeyJoin> join_;
+  std::string_view key_;
+  Emitter* out_ = nullptr;
   std::string pair_;
 };
 

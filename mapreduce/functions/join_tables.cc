@@ -1,4 +1,6 @@
 // table-sides and table-pairs: a join whose result is a table. Also numbered.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
 #include "mapreduce/functions/query/selection.h"
@@ -70,7 +72,10 @@ class TableSides final : public MapFunction {
       auto on = values.first(keys_);
       // Null equals nothing.
       if (side->tag == 'R' && std::count(on.begin(), on.end(), "") > 0) return absl::OkStatus();
-      return out->Emit(JoinCsv(on), side->tag + JoinCsv(values.subspan(keys_)));
+      // JoinCsv would quote a single null, which SQL reads as the empty text.
+      auto cells = values.subspan(keys_);
+      const bool one_null = cells.size() == 1 && cells[0].empty();
+      return out->Emit(JoinCsv(on), side->tag + (one_null ? "" : JoinCsv(cells)));
     };
     auto failure = side->rows.ForRows(records, std::ref(emit));
     return failure ? Blame(failure->status, "table-sides", *failure->record) : absl::OkStatus();
@@ -85,6 +90,9 @@ class Numbered final : public ReduceFunction, private Emitter {
  public:
   explicit Numbered(std::unique_ptr<ReduceFunction> inner) : inner_(std::move(inner)) {}
 
+  void AllowSpills(const SpillSpace& space) override {
+    if (inner_ != nullptr) inner_->AllowSpills(space);
+  }
   absl::Status Reduce(std::string_view key, Values* values, Emitter* out) override {
     out_ = out;
     number_ = 0;
@@ -107,7 +115,7 @@ class Numbered final : public ReduceFunction, private Emitter {
 };
 
 std::unique_ptr<ReduceFunction> MakeTablePairs(ParameterReader* p) {
-  std::string nulls = JoinCsv(std::vector<std::string>(ListIn(p, "right-select").size()));
+  std::string nulls(std::max<size_t>(ListIn(p, "right-select").size(), 1) - 1, ',');
   return std::make_unique<Numbered>(
       MakeJoinPairs(p->Choice("kind", {"inner", "left"}) == 1, ",", nulls));
 }

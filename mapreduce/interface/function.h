@@ -58,11 +58,22 @@ class Values {
   virtual absl::Status status() const = 0;
 };
 
+struct WriteBudget;
+
+// The resources of a reduce function for the values of one key.
+struct SpillSpace {
+  std::string directory;  // empty: the function cannot spill
+  uint64_t memory_bytes = 64 << 20;
+  WriteBudget* disk = nullptr;  // outlives the calls of the function
+};
+
 // Combines (map side, before anything is written) or reduces. Called with keys in order; one
 // instance a task attempt. Pure, as above. It need not take all values.
 class ReduceFunction {
  public:
   virtual ~ReduceFunction() = default;
+  // A reduce task calls it before the first key. A map task does not.
+  virtual void AllowSpills(const SpillSpace& /*space*/) {}
   virtual absl::Status Reduce(std::string_view key, Values* values, Emitter* out) = 0;
   // Whether what a key emits may come out of a later call: of Reduce with the same emitter, or of
   // Flush.

@@ -38,6 +38,7 @@ class GuardedReduce final : public mapreduce::ReduceFunction {
     return absl::ResourceExhaustedError(
         absl::StrCat("key ", Printable(key), ": ", status.message()));
   }
+  void AllowSpills(const mapreduce::SpillSpace& space) override { function_->AllowSpills(space); }
   bool holds_back() const override { return function_->holds_back(); }
   absl::Status Flush(Emitter* out) override { return function_->Flush(out); }
   absl::Status Finish(Emitter* out) override { return function_->Finish(out); }

@@ -20,9 +20,8 @@ add_executable(dataflow_bench dataflow_bench.cc)
 target_link_libraries(dataflow_bench PRIVATE kvd_bench_data kvd_program_options kvd_options)
 
 kvd_test(dataflow_test
-  SRCS aggregator_test.cc decimal_test.cc map_limits_test.cc map_output_test.cc
-       partitioners_test.cc reduce_task_test.cc
-       shuffle_file_test.cc wide_decimal_test.cc
+  SRCS aggregator_test.cc map_limits_test.cc map_output_test.cc number_aggregates_test.cc number_test.cc
+       partitioners_test.cc reduce_task_test.cc shuffle_file_test.cc
   DEPS kvd_local_job)
 
 # Rows that are anything, and what must hold of functions over them; tests/fuzz has them too.
@@ -33,7 +32,7 @@ kvd_library(kvd_function_checks
 
 kvd_test(functions_test
   SRCS arbitrary_rows_test.cc functions_testing.cc functions_testing.h many_rows_test.cc
-       query_functions_test.cc row_functions_test.cc
+       query_functions_test.cc query_operators_test.cc row_functions_test.cc
        text_functions_test.cc
   DEPS kvd_function_checks kvd_local_job absl::str_format)
 add_subdirectory(worker)

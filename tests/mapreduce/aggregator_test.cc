@@ -48,9 +48,9 @@ struct Case {
 class AggregatorAlgebra : public ::testing::TestWithParam<Case> {};
 
 std::string RandomValue(std::mt19937_64* random) {
-  Decimal units = static_cast<int64_t>((*random)()) >> ((*random)() % 60);
+  int64_t units = static_cast<int64_t>((*random)()) >> ((*random)() % 60);
   std::string value;
-  AppendDecimal(units, &value);
+  AppendNumber(sql::Value::Decimal(units, 9), &value);
   // Many of them equal, some with something behind the number.
   if ((*random)() % 4 == 0) value = absl::StrCat((*random)() % 5);
   return value;
@@ -160,7 +160,6 @@ TEST(Aggregator, WrongValuesAreNamed) {
   EXPECT_THAT(Of({AggregatorKind::kTopK, 5}, {"1 " + std::string(5000, 'x')}), HasSubstr("4096"));
 }
 
-// No Decimal holds them.
 TEST(Aggregator, SumsHaveNoEnd) {
   Aggregator sum({AggregatorKind::kSum});
   State state(sum);

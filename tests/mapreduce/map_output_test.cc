@@ -9,6 +9,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/dataflow/aggregate/number_codec.h"
 #include "mapreduce/dataflow/partitioners.h"
 #include "tests/mapreduce/local_job.h"
 #include "tests/scratch_directory.h"
@@ -127,9 +128,9 @@ TEST_F(MapOutputTest, CountsAreThoseOfAMap) {
   ASSERT_EQ(read.size(), expected.size());
   for (const auto& [key, state] : read) {
     std::string_view rest = state;
-    Decimal sum = 0;
-    ASSERT_TRUE(DecodeDecimal(&rest, &sum));
-    EXPECT_TRUE(sum == Decimal{expected[key]} * kDecimalUnit) << key;
+    std::optional<OwnedNumeric> sum = DecodeNumber(&rest);
+    ASSERT_TRUE(sum);
+    EXPECT_EQ(sum->value().integer, expected[key]) << key;
   }
 }
 

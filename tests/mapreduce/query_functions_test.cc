@@ -113,22 +113,5 @@ TEST(QueryBatches, TheSidesOfAJoinKeepTheOrderOfTheirRecords) {
   EXPECT_EQ(bad->key, "t/r/2");
 }
 
-TEST(Join, TheLimitOfOneKeyRefersToSql) {
-  struct EndlessRows final : Values {
-    bool Next(std::string_view* value) override {
-      *value = row;
-      return true;
-    }
-    absl::Status status() const override { return absl::OkStatus(); }
-    std::string row = std::string(1 << 20, 'L');
-  } rows;
-  auto pairs = MakeReduce("table-pairs", {{"right-select", "b"}});
-  ASSERT_TRUE(pairs.ok()) << pairs.status();
-  KeepingEmitter out;
-  absl::Status status = (*pairs)->Reduce("k", &rows, &out);
-  EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted);
-  EXPECT_THAT(std::string(status.message()), HasSubstr("kvctl sql"));
-}
-
 }  // namespace
 }  // namespace kvd::mapreduce

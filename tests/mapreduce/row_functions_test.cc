@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "mapreduce/dataflow/aggregate/decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/interface/bad_record.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -102,12 +102,12 @@ TEST(Fields, MissingFieldsAreCountedOrBad) {
 TEST(GroupBy, IsThatOfAMap) {
   std::mt19937_64 random(5);
   Pairs records;
-  std::map<std::string, Decimal> expected;
+  std::map<std::string, int64_t> expected;
   for (int i = 0; i < 20'000; ++i) {
     std::string group = absl::StrCat("g", random() % (1 + random() % 2'000));
     std::string amount = absl::StrFormat("%d.%02d", static_cast<int>(random() % 1000) - 500,
                                          static_cast<int>(random() % 100));
-    expected[group] += *ParseDecimal(amount);
+    expected[group] += ParseShortNumber(amount).integer;  // in hundredths
     records.emplace_back(absl::StrFormat("row/%08d", i), absl::StrCat(amount, ",", group));
   }
   Parameters p = {{"format", "csv"}, {"key", "2"}, {"value", "1"}};
@@ -116,7 +116,7 @@ TEST(GroupBy, IsThatOfAMap) {
   ASSERT_EQ(rows->size(), expected.size());
   for (const auto& [group, sum] : *rows) {
     std::string text;
-    AppendDecimal(expected[group], &text);
+    AppendNumber(sql::Value::Decimal(expected[group], 2), &text);
     ASSERT_EQ(sum, text) << group;
   }
   records[77].second = "x,g1";

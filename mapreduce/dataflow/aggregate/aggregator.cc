@@ -7,8 +7,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/aggregate/hyperloglog.h"
+#include "mapreduce/dataflow/aggregate/number_codec.h"
 #include "mapreduce/dataflow/aggregate/top_values.h"
 #include "mapreduce/dataflow/files/limits.h"
+#include "mapreduce/sql/values/numeric.h"
+#include "mapreduce/sql/values/numeric_sum.h"
+#include "mapreduce/sql/values/order.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/types/error.h"
@@ -16,19 +21,15 @@
 namespace kvd::mapreduce {
 namespace {
 
-// Numbers in a state are below it in magnitude, or wide.
-constexpr Decimal kSumLimit = static_cast<Decimal>(1) << 125;
-// Of a state without values; no sum and no number is this.
-constexpr Decimal kNoMin = kSumLimit;
-constexpr Decimal kNoMax = -kSumLimit;
+// Of a sum or an extreme that is not inline: about its largest size.
+constexpr size_t kNumberObjectBytes = 512;
 
-Decimal Number(const AggregateState& state) {
-  return static_cast<Decimal>(static_cast<unsigned __int128>(state.high) << 64 | state.low);
+void SetInline(AggregateState* state, const sql::Value& number) {
+  *state = {{.digits = number.integer}, number.scale, AggregateState::Form::kInline};
 }
 
-void SetNumber(AggregateState* state, Decimal value) {
-  state->low = static_cast<uint64_t>(value);
-  state->high = static_cast<uint64_t>(static_cast<unsigned __int128>(value) >> 64);
+void SetObject(AggregateState* state, void* object) {
+  *state = {{.object = object}, 0, AggregateState::Form::kObject};
 }
 
 template <class Object>
@@ -37,14 +38,6 @@ Object* ObjectOf(const AggregateState& state) {
 }
 
 using Extreme = std::optional<std::string>;
-
-static_assert(AggregateState::kWide >> 62 == 1, "a Decimal's half begins with 00 or 11");
-
-WideDecimal* WideOf(const AggregateState& state) { return ObjectOf<WideDecimal>(state); }
-
-void FreeWide(AggregateState* state) {
-  if (state->IsWide()) delete WideOf(*state);
-}
 
 absl::Status Malformed(std::string_view encoded) {
   return absl::DataLossError(
@@ -67,78 +60,75 @@ absl::Status Validate(const AggregatorSpec& spec) {
 
 void Aggregator::Init(AggregateState* state) const {
   *state = {};
-  switch (spec_.kind) {
-    case AggregatorKind::kSum:
-    case AggregatorKind::kCount: break;
-    case AggregatorKind::kMin:
-    case AggregatorKind::kMax:
-      if (spec_.bytes) {
-        state->object = new Extreme;
-      } else {
-        SetNumber(state, spec_.kind == AggregatorKind::kMin ? kNoMin : kNoMax);
-      }
-      break;
-    case AggregatorKind::kTopK: state->object = new TopValues; break;
-    case AggregatorKind::kHll: state->object = new HyperLogLog; break;
-  }
+  if (!object_) return;
+  if (spec_.kind == AggregatorKind::kTopK) return SetObject(state, new TopValues);
+  if (spec_.kind == AggregatorKind::kHll) return SetObject(state, new HyperLogLog);
+  SetObject(state, new Extreme);
 }
 
 void Aggregator::Destroy(AggregateState* state) const {
-  if (!object_) return FreeWide(state);
+  if (!state->has_object()) return;
   if (spec_.kind == AggregatorKind::kTopK) {
     delete ObjectOf<TopValues>(*state);
   } else if (spec_.kind == AggregatorKind::kHll) {
     delete ObjectOf<HyperLogLog>(*state);
-  } else {
+  } else if (spec_.bytes) {
     delete ObjectOf<Extreme>(*state);
+  } else if (is_extreme()) {
+    delete ObjectOf<OwnedNumeric>(*state);
+  } else {
+    delete ObjectOf<sql::NumericSum>(*state);
   }
   *state = {};
 }
 
-absl::StatusOr<Decimal> Aggregator::NumberOf(std::string_view value) const {
-  if (spec_.kind == AggregatorKind::kCount) return Decimal{kDecimalUnit};
-  return ParseDecimal(value);
-}
-
-absl::Status Aggregator::AddToSum(AggregateState* state, Decimal value) const {
-  Decimal sum = Number(*state) + value;
-  if (sum > -kSumLimit && sum < kSumLimit) {
-    SetNumber(state, sum);
-    return absl::OkStatus();
+OwnedNumeric Aggregator::NumberIn(const AggregateState& state) const {
+  if (state.form == AggregateState::Form::kEmpty && is_extreme()) {
+    // It is beyond all values, so merging it changes no state.
+    return SignificantDigits{spec_.kind == AggregatorKind::kMax, "1", kNumberDigitsMax + 1}
+        .ToNumeric();
   }
-  if (!spec_.wide) return absl::ResourceExhaustedError("a SUM is not below 4.2e28");
-  AddWide(state, WideDecimal(value));
-  return absl::OkStatus();
+  if (!state.has_object()) return OwnedNumeric(sql::Value::Decimal(state.digits, state.scale));
+  if (is_extreme()) return *ObjectOf<OwnedNumeric>(state);
+  sql::Context context;
+  sql::Value total = ObjectOf<sql::NumericSum>(state)->Total(context);
+  KVD_CHECK(!context.failed());
+  return OwnedNumeric(total);
 }
 
-// What fits into a Decimal again is one again: the stored form depends on the number alone.
-void Aggregator::AddWide(AggregateState* state, WideDecimal number) const {
-  bool none = !state->IsWide() && (Number(*state) == kNoMin || Number(*state) == kNoMax);
-  if (!none) {
-    WideDecimal now = state->IsWide() ? *WideOf(*state) : WideDecimal(Number(*state));
-    if (spec_.kind == AggregatorKind::kSum) {
-      number.Add(now);
-    } else if ((spec_.kind == AggregatorKind::kMin) == (now < number)) {
-      return;
+absl::Status Aggregator::AddToSum(AggregateState* state, const sql::Value& number) const {
+  if (!state->has_object()) {
+    sql::Context context;
+    sql::Value sum =
+        sql::AddNumeric(sql::Value::Decimal(state->digits, state->scale), number, context);
+    if (!sum.has_bytes()) {
+      SetInline(state, sum);
+      return absl::OkStatus();
     }
+    SetObject(state, new sql::NumericSum);
+    ObjectOf<sql::NumericSum>(*state)->Add(sum);
+  } else {
+    ObjectOf<sql::NumericSum>(*state)->Add(number);
   }
-  FreeWide(state);
-  if (auto narrow = number.Narrow()) return SetNumber(state, *narrow);
-  state->object = new WideDecimal(std::move(number));
-  state->high = AggregateState::kWide;
+  if (spec_.wide || HasNarrowForm(NumberIn(*state).value())) return absl::OkStatus();
+  return absl::ResourceExhaustedError("a SUM is not below 4.2e28");
 }
 
-absl::Status Aggregator::AddDecimal(AggregateState* state, Decimal number) const {
-  if (state->IsWide()) [[unlikely]] {
-    AddWide(state, WideDecimal(number));
-    return absl::OkStatus();
+void Aggregator::AddToExtreme(AggregateState* state, const sql::Value& number) const {
+  if (state->form != AggregateState::Form::kEmpty) {
+    const sql::Value best = state->has_object() ? ObjectOf<OwnedNumeric>(*state)->value()
+                                                : sql::Value::Decimal(state->digits, state->scale);
+    const int order = sql::Compare(sql::Type::kNumeric, number, best);
+    if (spec_.kind == AggregatorKind::kMin ? order >= 0 : order <= 0) return;
   }
-  Decimal now = Number(*state);
-  switch (spec_.kind) {
-    case AggregatorKind::kMin: SetNumber(state, std::min(now, number)); break;
-    case AggregatorKind::kMax: SetNumber(state, std::max(now, number)); break;
-    default: return AddToSum(state, number);
-  }
+  Destroy(state);
+  number.has_bytes() ? SetObject(state, new OwnedNumeric(number)) : SetInline(state, number);
+}
+
+absl::Status Aggregator::AddNumber(AggregateState* state, const sql::Value& number) const {
+  if (AddQuickly(state, number)) return absl::OkStatus();
+  if (!is_extreme()) return AddToSum(state, number);
+  AddToExtreme(state, number);
   return absl::OkStatus();
 }
 
@@ -156,12 +146,9 @@ absl::Status Aggregator::Add(AggregateState* state, std::string_view value) cons
     if (!*best || (least ? value < **best : value > **best)) *best = value;
     return absl::OkStatus();
   }
-  auto number = NumberOf(value);
-  if (number.ok()) return AddDecimal(state, *number);
-  if (!spec_.wide) return number.status();
-  auto digits = ParseDigits(value);
-  if (digits.ok()) AddWide(state, WideDecimal(*digits));
-  return digits.status();
+  if (sql::Value number = NumberOf(value); !number.is_null()) return AddNumber(state, number);
+  auto number = ParseNumber(value, spec_.wide);
+  return number.ok() ? AddNumber(state, number->value()) : number.status();
 }
 
 absl::Status Aggregator::Merge(AggregateState* state, std::string_view encoded) const {
@@ -173,12 +160,9 @@ absl::Status Aggregator::Merge(AggregateState* state, std::string_view encoded) 
     return ObjectOf<HyperLogLog>(*state)->Merge(encoded) ? absl::OkStatus() : Malformed(encoded);
   }
   if (spec_.bytes) return Add(state, encoded);
-  ExactNumber number;
   std::string_view rest = encoded;
-  if (!DecodeNumber(&rest, &number) || !rest.empty()) return Malformed(encoded);
-  if (number.wide == nullptr) return AddDecimal(state, number.narrow);
-  AddWide(state, *number.wide);
-  return absl::OkStatus();
+  std::optional<OwnedNumeric> number = DecodeNumber(&rest);
+  return number && rest.empty() ? AddNumber(state, number->value()) : Malformed(encoded);
 }
 
 void Aggregator::Encode(const AggregateState& state, std::string* out) const {
@@ -189,7 +173,7 @@ void Aggregator::Encode(const AggregateState& state, std::string* out) const {
     *out = ObjectOf<Extreme>(state)->value_or("");
     return;
   }
-  state.IsWide() ? WideOf(state)->Encode(out) : EncodeDecimal(Number(state), out);
+  EncodeNumber(NumberIn(state).value(), out);
 }
 
 void Aggregator::Render(const AggregateState& state, std::string* out) const {
@@ -203,12 +187,12 @@ void Aggregator::Render(const AggregateState& state, std::string* out) const {
     *out = ObjectOf<Extreme>(state)->value_or("");
     return;
   }
-  state.IsWide() ? WideOf(state)->Append(out) : AppendDecimal(Number(state), out);
+  AppendNumber(NumberIn(state).value(), out);
 }
 
 size_t Aggregator::MemoryBytes(const AggregateState& state) const {
   // What the allocator keeps of its own is counted as 16 B.
-  if (!object_) return state.IsWide() ? WideOf(state)->MemoryBytes() + 16 : 0;
+  if (!object_) return state.has_object() ? kNumberObjectBytes : 0;
   if (spec_.kind == AggregatorKind::kTopK) return ObjectOf<TopValues>(state)->MemoryBytes() + 16;
   if (spec_.kind == AggregatorKind::kHll) return ObjectOf<HyperLogLog>(state)->MemoryBytes() + 16;
   const Extreme& best = *ObjectOf<Extreme>(state);

@@ -9,9 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "mapreduce/dataflow/aggregate/decimal.h"
-#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 
 namespace kvd::mapreduce {
 
@@ -23,8 +21,7 @@ struct AggregatorSpec {
   uint32_t top = 0;
   // kMin, kMax: of the values as bytes, not of numbers.
   bool bytes = false;
-  // Numbers that no Decimal holds are taken too. Stores of cluster version 1 can't read their
-  // states.
+  // False in cluster version 1: see ParseNumber.
   bool wide = true;
 };
 
@@ -33,17 +30,15 @@ absl::Status Validate(const AggregatorSpec& spec);
 
 // The state of one key, owned by whoever called Init until Destroy. Moved by copying its bytes.
 struct alignas(8) AggregateState {
+  enum class Form : uint8_t { kEmpty, kInline, kObject };
+  bool has_object() const { return form == Form::kObject; }
+
   union {
-    // The lower half of a decimal number,
-    uint64_t low = 0;
-    // or what is not of fixed size.
+    int64_t digits = 0;  // of an inline numeric value
     void* object;
   };
-  uint64_t high = 0;
-
-  // Whether a number became a WideDecimal: no Decimal within the limits has such a half.
-  static constexpr uint64_t kWide = uint64_t{1} << 62;
-  bool IsWide() const { return high == kWide; }
+  int16_t scale = 0;
+  Form form = Form::kEmpty;
 };
 
 // Pure and thread-safe; states are used by one thread each.
@@ -56,14 +51,24 @@ class Aggregator {
   void Destroy(AggregateState* state) const;
   // INVALID_ARGUMENT naming the value if it is not one of the aggregator's: the state is unchanged.
   absl::Status Add(AggregateState* state, std::string_view value) const;
-  // Adding in two steps, for those of fixed size: what a value is to the state, and adding that.
-  absl::StatusOr<Decimal> NumberOf(std::string_view value) const;
-  Decimal NumberOf(int64_t value) const {
-    return spec_.kind == AggregatorKind::kCount ? kDecimalUnit : Decimal{value} * kDecimalUnit;
+  // Adding in two steps, if fixed_size(). NumberOf is inline, or NULL if the value needs Add.
+  sql::Value NumberOf(std::string_view value) const {
+    return spec_.kind == AggregatorKind::kCount ? sql::Value::Integer(1) : ParseShortNumber(value);
   }
-  absl::Status AddDecimal(AggregateState* state, Decimal number) const;
-  // Whether Add may take a value that NumberOf refuses.
-  bool takes_wide() const { return spec_.wide; }
+  sql::Value NumberOf(int64_t value) const {
+    return sql::Value::Integer(spec_.kind == AggregatorKind::kCount ? 1 : value);
+  }
+  // The common case of AddNumber. False: the state is unchanged.
+  bool AddQuickly(AggregateState* state, const sql::Value& number) const {
+    int64_t sum = 0;
+    if (is_extreme() || state->has_object() || number.has_bytes() || state->scale != number.scale ||
+        __builtin_add_overflow(state->digits, number.integer, &sum))
+      return false;
+    state->digits = sum;
+    state->form = AggregateState::Form::kInline;
+    return true;
+  }
+  absl::Status AddNumber(AggregateState* state, const sql::Value& number) const;
   // Takes in a stored form. DATA_LOSS if it is malformed: the state is good for nothing but
   // Destroy.
   absl::Status Merge(AggregateState* state, std::string_view encoded) const;
@@ -75,11 +80,17 @@ class Aggregator {
   // Bytes of a state beside AggregateState itself.
   size_t MemoryBytes(const AggregateState& state) const;
 
+  // Whether the state is one number.
   bool fixed_size() const { return !object_; }
 
  private:
-  absl::Status AddToSum(AggregateState* state, Decimal value) const;
-  void AddWide(AggregateState* state, WideDecimal number) const;
+  bool is_extreme() const {
+    return spec_.kind == AggregatorKind::kMin || spec_.kind == AggregatorKind::kMax;
+  }
+  absl::Status AddToSum(AggregateState* state, const sql::Value& number) const;
+  void AddToExtreme(AggregateState* state, const sql::Value& number) const;
+  // Requires: fixed_size().
+  OwnedNumeric NumberIn(const AggregateState& state) const;
 
   AggregatorSpec spec_;
   bool object_ =

@@ -9,15 +9,15 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 
 namespace kvd::mapreduce {
 
 // Used by one thread.
 class TopValues {
  public:
-  // INVALID_ARGUMENT naming the value if it begins with no number, without `wide` also with one
-  // that is no Decimal. RESOURCE_EXHAUSTED naming kTopPayloadMax.
+  // INVALID_ARGUMENT names a value that does not begin with a number. Without `wide`, the number
+  // must have a narrow form (number_codec.h). RESOURCE_EXHAUSTED names kTopPayloadMax.
   absl::Status Add(std::string_view value, uint32_t top, bool wide);
   // Takes in a stored form. False: it is malformed; what stands before the damage may be taken.
   bool Merge(std::string_view encoded, uint32_t top);
@@ -30,7 +30,7 @@ class TopValues {
 
  private:
   struct Entry {
-    ExactNumber number;
+    OwnedNumeric number;
     std::string payload;
   };
   static bool Before(const Entry& a, const Entry& b);

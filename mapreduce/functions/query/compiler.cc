@@ -6,8 +6,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "mapreduce/dataflow/aggregate/wide_decimal.h"
+#include "mapreduce/dataflow/aggregate/number.h"
 #include "mapreduce/functions/parsing/column_position.h"
+#include "mapreduce/functions/query/number_conversions.h"
+#include "mapreduce/functions/query/text_conversions.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
@@ -27,6 +29,7 @@ Operand Comparison(const std::string& signs, sql::ExpressionPtr left, sql::Expre
   return {Type::kTruth, sql::MakeCompare(outcomes, std::move(left), std::move(right))};
 }
 
+sql::ExpressionPtr UnknownInstant() { return sql::MakeConstant(sql::Type::kNumeric, {}); }
 sql::ExpressionPtr UnknownTruth() { return sql::MakeConstant(sql::Type::kBoolean, {}); }
 
 }  // namespace
@@ -85,10 +88,10 @@ std::optional<absl::Time> Compiler::LiteralTime(const Syntax& literal) {
 sql::ExpressionPtr Compiler::AsInstant(const Syntax& syntax, const Operand& of,
                                        const Period* period) {
   if (of.instant != nullptr) return of.instant;
-  if (!reads_dates_) return Operand().value;
+  if (!reads_dates_) return UnknownInstant();
   if (syntax.kind == Syntax::Kind::kText || syntax.kind == Syntax::Kind::kNumber) {
     std::optional<absl::Time> time = LiteralTime(syntax);
-    return time ? InstantConstant(*time) : Operand().value;
+    return time ? InstantConstant(*time) : UnknownInstant();
   }
   if (period == nullptr) return ComparedInstant(of.Text(), dates_, syntax.text);
   return CellInstant(of.Text(), dates_, of.type == Type::kCell ? period->parts : nullptr,

@@ -3,7 +3,8 @@
 
 #include <optional>
 
-#include "mapreduce/functions/query/conversions.h"
+#include "mapreduce/functions/query/cells.h"
+#include "mapreduce/functions/query/date_conversions.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
 #include "mapreduce/sql/expression/expression.h"
 
@@ -20,7 +21,7 @@ struct Operand {
   Type type = Type::kCell;
   // A boolean for kTruth, else a text: a result shows a number as its cell has it.
   sql::ExpressionPtr value = sql::MakeConstant(sql::Type::kText, {});
-  // Set for a date, whose type is kText: its first instant (see conversions.h).
+  // Set for a date, whose type is kText: its first instant (see date_conversions.h).
   sql::ExpressionPtr instant;
 };
 

@@ -1,5 +1,7 @@
 #include "mapreduce/sql/executor/merge_join.h"
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -150,6 +152,10 @@ absl::Status JoinStages(const JoinSource& source, char right_tag, TaskContext& t
 }
 
 }  // namespace
+
+PairOperator MakeMergeJoin(const Join& join, TaskContext& task, Consumer* next) {
+  return std::bind_front(&MergeJoin::Run, std::make_shared<MergeJoin>(join, kRightTag, task, next));
+}
 
 absl::Status RunSource(const JoinSource& source, TaskContext& task, Consumer* next) {
   return JoinStages(source, kRightTag, task, next);

@@ -5,6 +5,9 @@
 
 namespace kvd::sql {
 
+// Reads the pairs of two ShuffleSinks. The arguments outlive the result.
+PairOperator MakeMergeJoin(const Join& join, TaskContext& task, Consumer* next);
+
 absl::Status RunSource(const JoinSource& source, TaskContext& task, Consumer* next);
 // Reads both sides twice.
 absl::Status RunSource(const FullJoinSource& source, TaskContext& task, Consumer* next);

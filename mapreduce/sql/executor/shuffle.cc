@@ -1,12 +1,12 @@
 #include "mapreduce/sql/executor/shuffle.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "mapreduce/dataflow/partitioners.h"
+#include "mapreduce/sql/executor/base/least_pairs.h"
 #include "mapreduce/sql/executor/join_matcher.h"
 #include "mapreduce/sql/executor/splitters.h"
 #include "mapreduce/sql/program/row_codec.h"
@@ -59,7 +59,7 @@ class ShuffleWriter final : public OutputConsumer {
     const std::vector<const Value*>& columns = inputs_.result().columns;
     for (size_t row = 0; row < batch.rows && status.ok(); ++row) {
       if (sink_.limit == 0 || (sink_.keys.empty() && rows_++ == sink_.limit)) return Satisfied();
-      if (!MakeKey(row) || (threshold_ && key_ >= *threshold_)) continue;
+      if (!MakeKey(row) || !candidates_.Admits(key_)) continue;
       value_.assign(1, sink_.right ? kRightTag : kLeftTag);
       for (size_t i = sink_.keys.size(); i < columns.size(); ++i)
         AppendValue(columns[i][row], &value_);
@@ -70,7 +70,6 @@ class ShuffleWriter final : public OutputConsumer {
   }
 
   absl::StatusOr<mapreduce::BlockFileInfo> Finish() override {
-    SelectCandidates();
     if (absl::Status status = EmitCandidates(); !status.ok()) return status;
     return output_->Finish();
   }
@@ -94,29 +93,15 @@ class ShuffleWriter final : public OutputConsumer {
   }
 
   absl::Status AddCandidate() {
-    candidates_.emplace_back(key_, value_);
-    candidate_bytes_ += key_.size() + value_.size() + sizeof(candidates_[0]);
-    if (candidates_.size() >= 2 * sink_.limit + kBatchRowsMax) SelectCandidates();
-    if (candidate_bytes_ <= task_.settings.memory_bytes / 2) return absl::OkStatus();
-    SelectCandidates();
-    return candidate_bytes_ <= task_.settings.memory_bytes / 4 ? absl::OkStatus()
-                                                               : EmitCandidates();
-  }
-
-  void SelectCandidates() {
-    if (candidates_.size() <= sink_.limit) return;
-    std::stable_sort(candidates_.begin(), candidates_.end(),
-                     [](const auto& a, const auto& b) { return a.first < b.first; });
-    for (; candidates_.size() > sink_.limit; candidates_.pop_back()) {
-      const auto& [key, value] = candidates_.back();
-      candidate_bytes_ -= key.size() + value.size() + sizeof(candidates_[0]);
-    }
-    threshold_ = candidates_.back().first;
+    candidates_.Add(key_, value_);
+    if (candidates_.bytes() <= task_.settings.memory_bytes / 2) return absl::OkStatus();
+    candidates_.Select();
+    return candidates_.bytes() <= task_.settings.memory_bytes / 4 ? absl::OkStatus()
+                                                                  : EmitCandidates();
   }
 
   absl::Status EmitCandidates() {
-    candidate_bytes_ = 0;
-    for (const auto& [key, value] : std::exchange(candidates_, {})) {
+    for (const auto& [key, value] : candidates_.Take()) {
       if (absl::Status status = output_->Emit(key, value); !status.ok()) return status;
     }
     return absl::OkStatus();
@@ -133,11 +118,7 @@ class ShuffleWriter final : public OutputConsumer {
   std::string key_;
   std::string value_;
   uint64_t rows_ = 0;
-  // With a small limit: the pairs that may be among the first, and the key that a pair must
-  // precede.
-  std::vector<std::pair<std::string, std::string>> candidates_;
-  size_t candidate_bytes_ = 0;
-  std::optional<std::string> threshold_;
+  LeastPairs candidates_{sink_.limit};  // only with a small limit
 };
 
 absl::StatusOr<std::unique_ptr<OutputConsumer>> OpenShuffle(

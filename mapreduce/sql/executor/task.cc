@@ -47,10 +47,9 @@ absl::StatusOr<TaskResult> RunTask(std::string_view program, const TaskOptions& 
                                                code->settings.time_zone, ": install tzdata"));
   }
   const mapreduce::MapOutputOptions& output = options.output;
-  TaskContext task{options,
-                   code->settings,
-                   *zone,
-                   {"spill_bytes", output.spill_bytes, output.cancelled, output.disk_room}};
+  mapreduce::WriteBudget disk{"spill_bytes", output.spill_bytes, output.cancelled,
+                              output.disk_room};
+  TaskContext task{options, code->settings, *zone, disk};
   auto sink = std::visit([&task](const auto& of) { return MakeSink(of, task); }, code->stage.sink);
   if (!sink.ok()) return sink.status();
   std::vector<std::unique_ptr<Consumer>> steps;

@@ -90,6 +90,9 @@ struct OrderedAggregate {
     kPercentileDisc,
     kStringAgg,
     kStringAggDistinct,
+    // The percentile of the template `query`, which is never encoded. Its parameter is a
+    // percentage, and its last digit can differ from that of kPercentileCont.
+    kPercentage,
   };
   Kind kind = Kind::kCountDistinct;
   ExpressionPtr argument;

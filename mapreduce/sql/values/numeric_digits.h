@@ -1,5 +1,5 @@
 // Numeric values as strings of digits, and the arithmetic on values that are not inline. Pure.
-// Internal to this folder; numeric.h has the contracts of the operations.
+// numeric.h has the contracts of the operations.
 #pragma once
 
 #include <array>

@@ -1,5 +1,7 @@
 #include "mapreduce/sql/executor/aggregate/final_aggregation.h"
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -94,10 +96,13 @@ class FinalAggregation {
 
 }  // namespace
 
+PairOperator MakeFinalAggregation(const Aggregation& aggregation, Consumer* next) {
+  return std::bind_front(&FinalAggregation::Run,
+                         std::make_shared<FinalAggregation>(aggregation, next));
+}
+
 absl::Status RunSource(const AggregateSource& source, TaskContext& task, Consumer* next) {
-  FinalAggregation aggregation(source.aggregation, next);
-  return task.ReadStages({source.stage},
-                         [&](mapreduce::PairStream* in) { return aggregation.Run(in); });
+  return task.ReadStages({source.stage}, MakeFinalAggregation(source.aggregation, next));
 }
 
 }  // namespace kvd::sql

@@ -5,6 +5,9 @@
 
 namespace kvd::sql {
 
+// The arguments outlive the result.
+PairOperator MakeFinalAggregation(const Aggregation& aggregation, Consumer* next);
+
 absl::Status RunSource(const AggregateSource& source, TaskContext& task, Consumer* next);
 
 }  // namespace kvd::sql

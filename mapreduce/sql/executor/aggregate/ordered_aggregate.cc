@@ -16,6 +16,7 @@ void OrderedState::Add(const Value& value, int64_t count, bool repeated, int64_t
     case OrderedAggregate::Kind::kSumDistinct:
       if (!repeated) states.Add(Accumulator::Kind::kSum, type, &state_, value);
       return;
+    case OrderedAggregate::Kind::kPercentage:
     case OrderedAggregate::Kind::kPercentileCont:
     case OrderedAggregate::Kind::kPercentileDisc: return AddRanked(value, count, total, states);
     case OrderedAggregate::Kind::kStringAgg: return AddText(value, count);
@@ -36,10 +37,16 @@ void OrderedState::AddRanked(const Value& value, int64_t count, int64_t total,
       states.Add(Accumulator::Kind::kAny, aggregate_.argument->type, &state_, value);
     return;
   }
-  double position = fraction * static_cast<double>(total - 1), below = std::floor(position);
+  const bool in_percent = aggregate_.kind == OrderedAggregate::Kind::kPercentage;
+  const double position = fraction * static_cast<double>(total - 1) / (in_percent ? 100 : 1);
+  const double below = std::floor(position);
   if (has_rank(below)) state_ = value;
-  if (position != below && has_rank(below + 1))
+  if (!has_rank(below + 1)) return;
+  if (in_percent) {
+    state_.real = std::lerp(state_.real, value.real, position - below);
+  } else if (position != below) {
     state_.real += (position - below) * (value.real - state_.real);
+  }
 }
 
 void OrderedState::AddText(const Value& value, int64_t count) {
@@ -58,6 +65,7 @@ Value OrderedState::Take(AccumulatorStates& states, Context& context) {
     case OrderedAggregate::Kind::kSumDistinct:
       return context.arena.Keep(
           states.Result(Accumulator::Kind::kSum, aggregate_.argument->type, state));
+    case OrderedAggregate::Kind::kPercentage:
     case OrderedAggregate::Kind::kPercentileCont:
     case OrderedAggregate::Kind::kPercentileDisc: return context.arena.Keep(state);
     case OrderedAggregate::Kind::kStringAgg:

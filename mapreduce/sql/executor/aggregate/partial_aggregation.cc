@@ -12,17 +12,6 @@
 namespace kvd::sql {
 namespace {
 
-// The keys, the arguments of the accumulators, then the sort keys of the ordered aggregates.
-Expressions InputsOf(const Aggregation& aggregation) {
-  Expressions inputs = aggregation.keys;
-  for (const Accumulator& accumulator : aggregation.accumulators)
-    inputs.push_back(accumulator.argument);
-  for (const OrderedAggregate& ordered : aggregation.ordered) {
-    for (const SortKey& key : ordered.order) inputs.push_back(key.expression);
-  }
-  return inputs;
-}
-
 class PartialAggregation final : public OutputConsumer {
  public:
   PartialAggregation(const Aggregation& aggregation, const TaskContext& task)
@@ -119,9 +108,7 @@ class PartialAggregation final : public OutputConsumer {
       if (values[row].is_null()) continue;
       bytes.append(group_keys_.list[aggregation_.keys.empty() ? 0 : row].bytes);
       size_t suffix = bytes.size();
-      bytes.append({static_cast<char>(index >> 8), static_cast<char>(index)});
-      for (size_t i = 0; i < order.size(); ++i)
-        AppendKey(order[i].expression->type, columns[i][row], order[i].order, &bytes);
+      AppendOrderedKey(aggregation_, index, columns, row, &bytes);
       value_keys_.EndKey(bytes.size() - suffix);
     }
     if (value_keys_.ends.empty()) return absl::OkStatus();
@@ -166,6 +153,24 @@ absl::StatusOr<std::unique_ptr<OutputConsumer>> StartAggregation(
 }
 
 }  // namespace
+
+Expressions InputsOf(const Aggregation& aggregation) {
+  Expressions inputs = aggregation.keys;
+  for (const Accumulator& accumulator : aggregation.accumulators)
+    inputs.push_back(accumulator.argument);
+  for (const OrderedAggregate& ordered : aggregation.ordered) {
+    for (const SortKey& key : ordered.order) inputs.push_back(key.expression);
+  }
+  return inputs;
+}
+
+void AppendOrderedKey(const Aggregation& aggregation, size_t number, const Value* const* columns,
+                      size_t row, std::string* out) {
+  const std::vector<SortKey>& order = aggregation.ordered[number].order;
+  out->append({static_cast<char>(number >> 8), static_cast<char>(number)});
+  for (size_t i = 0; i < order.size(); ++i)
+    AppendKey(order[i].expression->type, columns[i][row], order[i].order, out);
+}
 
 absl::StatusOr<std::unique_ptr<OutputConsumer>> MakeSink(const AggregateSink& sink,
                                                          TaskContext& task) {

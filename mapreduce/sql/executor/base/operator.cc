@@ -16,9 +16,8 @@ constexpr const char* kExpressionError = "kvd.sql.expression";
 
 }  // namespace
 
-absl::Status TaskContext::ReadStages(
-    const std::vector<uint32_t>& stages,
-    const std::function<absl::Status(mapreduce::PairStream*)>& read) {
+absl::Status TaskContext::ReadStages(const std::vector<uint32_t>& stages,
+                                     const PairOperator& read) {
   BlockSources all;
   for (uint32_t stage : stages) {
     auto sources = options.open(stage);

@@ -17,19 +17,21 @@
 
 namespace kvd::sql {
 
+// An operator that reads sorted pairs. It can be called for several streams, unless it has failed.
+using PairOperator = std::function<absl::Status(mapreduce::PairStream*)>;
+
 // The state that the operators of a task share.
 struct TaskContext {
   Context NewContext() const {
     return {.zone = zone, .now = settings.now, .used_zones = &used_zones};
   }
   // Merges the outputs of earlier stages. Pairs of equal keys come in the order of `stages`.
-  absl::Status ReadStages(const std::vector<uint32_t>& stages,
-                          const std::function<absl::Status(mapreduce::PairStream*)>& read);
+  absl::Status ReadStages(const std::vector<uint32_t>& stages, const PairOperator& read);
 
   const TaskOptions& options;
   ProgramSettings settings;
   absl::TimeZone zone;
-  mapreduce::WriteBudget disk;
+  mapreduce::WriteBudget& disk;
   std::vector<mapreduce::BadRecordPayload> skipped;
   std::map<std::string, int64_t> doubts;  // see doubt_counters.h
   mutable std::vector<absl::TimeZone> used_zones;

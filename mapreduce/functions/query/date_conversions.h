@@ -1,41 +1,18 @@
-// The operations of the query language that SQL lacks, as calls in SQL expressions. Pure.
+// Converts between the dates of the query language and SQL's types. Pure.
 //
-// Arguments are of type text. No text is empty: the language reads the empty text as NULL. `name`
-// begins the error message about a cell that cannot be converted. Each expression owns its
-// function.
+// An instant is a numeric value: the microseconds since 1970. It is not a timestamp, because the
+// language distinguishes times that are less than a microsecond apart. `name` begins the error
+// message about a cell that cannot be converted.
 #pragma once
 
-#include <memory>
 #include <string>
+#include <string_view>
 
-#include "mapreduce/functions/query/cells.h"
 #include "mapreduce/functions/query/dates.h"
 #include "mapreduce/sql/expression/expression.h"
 
-namespace re2 {
-class RE2;
-}  // namespace re2
-
 namespace kvd::mapreduce {
 
-// A text that ParseNumber accepts. It keeps the digits of the cell, as in 1.50 or 1e3.
-sql::ExpressionPtr NumberText(sql::ExpressionPtr cell, NumberStyle style, const std::string& name);
-// The same number, of type numeric.
-sql::ExpressionPtr NumberValue(sql::ExpressionPtr cell, NumberStyle style, const std::string& name);
-// Of type numeric. NULL if ParseNumber rejects the text.
-sql::ExpressionPtr NumberConstant(const std::string& text);
-// The shortest text of a result of NumberText.
-sql::ExpressionPtr ShortestNumber(sql::ExpressionPtr number);
-
-// Unlike btrim, it gives NULL for a cell of spaces.
-sql::ExpressionPtr TrimmedCell(sql::ExpressionPtr cell);
-// Of type boolean. Unlike SQL's ~, it has the syntax and the default options of RE2.
-sql::ExpressionPtr MatchesPattern(sql::ExpressionPtr cell, std::shared_ptr<const re2::RE2> pattern);
-// The first capture group, or the whole match if the pattern has no group.
-sql::ExpressionPtr FirstCapture(sql::ExpressionPtr cell, std::shared_ptr<const re2::RE2> pattern);
-
-// An instant is a text whose bytes sort in the order of time. It is not a timestamp, because the
-// language distinguishes times that are less than a microsecond apart.
 sql::ExpressionPtr InstantConstant(absl::Time time);
 // An instant. See DateFormat::ReadOperand.
 sql::ExpressionPtr ComparedInstant(sql::ExpressionPtr cell, const DateFormat& dates,
@@ -44,8 +21,8 @@ sql::ExpressionPtr ComparedInstant(sql::ExpressionPtr cell, const DateFormat& da
 // The unit of year(X), month(X) and so on.
 struct Period {
   const char* name;
-  const char* format;  // its results sort as the times do
-  absl::Time (*start)(absl::Time);
+  const char* unit;             // of date_trunc; null: the full precision
+  const char* format;           // of to_char; its results sort as the times do
   const char* parts = nullptr;  // RE2: the years, months or weeks that lie within one such period
 };
 // Null if there is no such unit.
@@ -54,7 +31,7 @@ const Period* FindPeriod(const std::string& name);
 // the stored result of month(X).
 sql::ExpressionPtr CellInstant(sql::ExpressionPtr cell, const DateFormat& dates, const char* parts,
                                const std::string& name);
-// The first instant of the period that contains `instant`.
+// The first instant, and the text, of the period that contains `instant`.
 sql::ExpressionPtr PeriodStart(sql::ExpressionPtr instant, const Period* period);
 sql::ExpressionPtr PeriodText(sql::ExpressionPtr instant, const Period* period);
 

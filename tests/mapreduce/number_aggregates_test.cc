@@ -1,5 +1,3 @@
-#include "mapreduce/dataflow/aggregate/wide_decimal.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -9,20 +7,11 @@
 
 #include "absl/strings/str_format.h"
 #include "mapreduce/dataflow/aggregate/aggregator.h"
-#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::mapreduce {
 namespace {
 
 using ::testing::HasSubstr;
-
-std::string Normal(std::string_view text) {
-  auto number = ParseNumber(text);
-  if (!number.ok()) return std::string(FromAbsl(number.status().message()));
-  std::string out;
-  AppendNumber(*number, &out);
-  return out;
-}
 
 // Of all values, folded one by one, or as states of two halves.
 std::string Folded(AggregatorKind kind, const std::vector<std::string>& values, bool halves) {
@@ -49,22 +38,7 @@ std::string Folded(AggregatorKind kind, const std::vector<std::string>& values, 
   return out;
 }
 
-TEST(WideDecimal, NumbersOfDoublesKeepTheirDigits) {
-  for (const char* text : {"0.30000000000000004", "-1.2345678901234567e-50",
-                           "602214076000000000000000", "1.7976931348623157e+308", "5e-324",
-                           "99999999999999999999.999999999", "100000000000000000000"}) {
-    EXPECT_EQ(Normal(text), text);
-  }
-  EXPECT_EQ(Normal("1.2345678901234567e-05"), "0.000012345678901234567");
-  EXPECT_EQ(Normal("1e25"), "10000000000000000000000000");
-  EXPECT_EQ(Normal("0." + std::string(60, '6')), "0." + std::string(39, '6') + "7");
-  EXPECT_EQ(Normal("0.10000000000"), "0.1");
-  EXPECT_THAT(Normal("1e401"), HasSubstr("400 places from the point"));
-  EXPECT_THAT(Normal("0x10"), HasSubstr("\"0x10\" is not a decimal number"));
-  EXPECT_THAT(Normal("nan"), HasSubstr("not a decimal number"));
-}
-
-TEST(WideDecimal, SumsAreExactInAnyOrder) {
+TEST(NumberAggregates, SumsAreExactInAnyOrder) {
   EXPECT_EQ(Folded(AggregatorKind::kSum, {"0.1", "0.2", "0.30000000000000004"}, false),
             "0.60000000000000004");
   EXPECT_EQ(Folded(AggregatorKind::kSum, {"1e300", "1", "-1e300", "1e-20"}, false),
@@ -88,17 +62,27 @@ TEST(WideDecimal, SumsAreExactInAnyOrder) {
   EXPECT_EQ(Folded(AggregatorKind::kSum, values, true), "0");
 }
 
-TEST(WideDecimal, ExtremesAreGivenBack) {
+TEST(NumberAggregates, SumsOutgrow64Bits) {
+  const std::vector<std::string> values(30, "999999999.999999999");
+  for (bool halves : {false, true})
+    EXPECT_EQ(Folded(AggregatorKind::kSum, values, halves), "29999999999.99999997");
+}
+
+TEST(NumberAggregates, AnEmptyStateChangesNoExtreme) {
+  EXPECT_EQ(Folded(AggregatorKind::kMin, {"9e399"}, true), "9e+399");
+  EXPECT_EQ(Folded(AggregatorKind::kMax, {"-9e399"}, true), "-9e+399");
+}
+
+TEST(NumberAggregates, ExtremesAreGivenBack) {
   std::vector<std::string> values = {"0.3", "0.30000000000000004", "-1e-30", "0.29999999999999999"};
   for (bool halves : {false, true}) {
     EXPECT_EQ(Folded(AggregatorKind::kMax, values, halves), "0.30000000000000004");
     EXPECT_EQ(Folded(AggregatorKind::kMin, values, halves), "-0.000000000000000000000000000001");
-    EXPECT_EQ(Folded(AggregatorKind::kMin, {"1e50", "1e60"}, halves), Normal("1e50"));
+    EXPECT_EQ(Folded(AggregatorKind::kMin, {"1e50", "1e60"}, halves), "1e+50");
   }
 }
 
-// What comes back into the range of a Decimal is stored as one.
-TEST(WideDecimal, TheStoredFormDependsOnTheNumberAlone) {
+TEST(NumberAggregates, TheStoredFormDependsOnTheNumberAlone) {
   Aggregator sum({AggregatorKind::kSum});
   AggregateState state;
   sum.Init(&state);
@@ -107,27 +91,11 @@ TEST(WideDecimal, TheStoredFormDependsOnTheNumberAlone) {
     ASSERT_TRUE(sum.Add(&state, value).ok());
   sum.Encode(state, &stored);
   sum.Destroy(&state);
-  std::string one;
-  EncodeDecimal(kDecimalUnit, &one);
-  EXPECT_EQ(stored, one);
-}
-
-TEST(WideDecimal, AnyBytesDecodeOrAreRefused) {
-  std::mt19937_64 random(9);
-  for (int i = 0; i < 100'000; ++i) {
-    std::string bytes("\x80\0", 2);
-    for (size_t n = random() % 16; n > 0; --n) bytes.push_back(static_cast<char>(random() % 5));
-    std::string_view rest = bytes;
-    ExactNumber number;
-    if (!DecodeNumber(&rest, &number)) continue;
-    std::string again;
-    EncodeNumber(number, &again);
-    EXPECT_EQ(again, bytes.substr(0, bytes.size() - rest.size()));
-  }
+  EXPECT_EQ(stored, "\x04");
 }
 
 // Stores of cluster version 1 can't read such states.
-TEST(WideDecimal, IsRefusedWhereOthersCantReadIt) {
+TEST(NumberAggregates, IsRefusedWhereOthersCantReadIt) {
   AggregatorSpec spec{AggregatorKind::kMax};
   spec.wide = false;
   Aggregator max(spec);
