@@ -73,7 +73,8 @@ absl::StatusOr<std::shared_ptr<const sql::BoundQuery>> BindQuery(const JobSpec& 
                                 .now = static_cast<int64_t>(MillisOf(options.at)) * 1'000,
                                 .allow_missing = options.allow_missing,
                                 .skips_records = spec.limits.bad_records != 0,
-                                .cluster_version = options.cluster_version});
+                                .cluster_version = options.cluster_version,
+                                .cores = options.cores});
 }
 
 }  // namespace kvd::jobs

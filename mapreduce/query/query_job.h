@@ -25,6 +25,7 @@ struct BindOptions {
   bool explains = false;       // no job will run, so the statement may be an EXPLAIN
   bool allow_missing = false;  // see sql::Environment
   uint32_t cluster_version = kProgramClusterVersion;
+  uint64_t cores = 1;
 };
 
 // Binds `spec.query` to `spec.tables`. Fails if the inputs, the output or `standing` differ from

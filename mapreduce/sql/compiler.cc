@@ -170,7 +170,8 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
   if (options.zone != absl::UTCTimeZone()) settings.zone_rules.push_back(ZoneRules(options.zone));
   auto bound =
       std::make_shared<PlannableQuery>(std::move(logical), std::move(settings),
-                                       PlanOptions{.may_rescan = !environment.skips_records,
+                                       PlanOptions{.cores = environment.cores,
+                                                   .may_rescan = !environment.skips_records,
                                                    .sorts_in_parallel = extended && !parts.view},
                                        extended);
   if (absl::Status planned = bound->FindScans(); !planned.ok()) return planned;

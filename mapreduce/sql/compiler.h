@@ -40,6 +40,7 @@ struct Environment {
   // The job may skip bad records. Each scan counts them, so no table is scanned twice for speed.
   bool skips_records = false;
   uint32_t cluster_version = kProgramClusterVersion;  // the plan is one that all its stores can run
+  uint64_t cores = 1;                                 // of all stores together; at least 1
 };
 
 struct ScanSize {

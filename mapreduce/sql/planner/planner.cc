@@ -49,7 +49,7 @@ class Planner {
         catalog_(query.catalog),
         mark_(catalog_.Add("match", Type::kBoolean)),
         splitter_(catalog_.Add("boundary", Type::kText)),
-        builder_(&catalog_, options.memory_bytes) {}
+        builder_(&catalog_, options.memory_bytes, options.cores) {}
 
   absl::StatusOr<std::vector<Stream>> Run() {
     builder_.Output(Plan(query_.root, {}, {query_.columns.begin(), query_.columns.end()}),
@@ -125,7 +125,7 @@ class Planner {
     // Only the result's rows keep their order over several tasks.
     const bool is_result = &ordering == std::get_if<Ordering>(&query_.root->op);
     if (is_result && options_.may_rescan && options_.sorts_in_parallel &&
-        StageBuilder::GainsFromParallelSort(input, ordering))
+        builder_.GainsFromParallelSort(input, ordering))
       return builder_.SortInParallel(std::move(input), ordering, above, splitter_);
     return Filtered(builder_.Sort(std::move(input), ordering, above), filters);
   }

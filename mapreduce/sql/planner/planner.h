@@ -14,6 +14,7 @@ using SizeScan = std::function<void(Stream*)>;
 
 struct PlanOptions {
   uint64_t memory_bytes = 0;  // the limit of a task
+  uint64_t cores = 1;         // of the cluster; at least 1
   // Permits stages that read rows a second time: the semi-joins of JoinGraph::ReducersOf, and the
   // sample of a parallel sort.
   bool may_rescan = false;

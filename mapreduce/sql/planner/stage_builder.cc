@@ -16,6 +16,7 @@ namespace {
 // Each operation has a buffer of 16 KiB for its results.
 constexpr uint64_t kStageNodesMax = 10'000;
 constexpr uint64_t kBytesPerReducer = 64 << 20;
+constexpr uint64_t kBytesPerReducerMin = 4 << 20;
 constexpr uint64_t kStageReducersMax = 200;
 
 // The number of results for each row, if it is known.
@@ -42,8 +43,12 @@ void NoteCastToJson(const Expression& call, Stream* stream) {
 
 }  // namespace
 
-uint32_t StageBuilder::ReducersFor(uint64_t bytes) {
-  return static_cast<uint32_t>(std::min(bytes / kBytesPerReducer + 1, kStageReducersMax));
+// The tasks of a stage are about equally long, so a multiple of the cores leaves none idle.
+uint32_t StageBuilder::ReducersFor(uint64_t bytes) const {
+  if (bytes < kBytesPerReducer) return 1;
+  const uint64_t rounds = bytes / kBytesPerReducer / cores_ + 1;
+  return static_cast<uint32_t>(
+      std::min({rounds * cores_, bytes / kBytesPerReducerMin, kStageReducersMax}));
 }
 
 std::vector<SortKey> StageBuilder::Ascending(const Expressions& expressions) {

@@ -28,9 +28,9 @@ struct Stream {
 
 class StageBuilder {
  public:
-  // `catalog` outlives it. `memory_bytes`: the limit of a task.
-  StageBuilder(const ColumnCatalog* catalog, uint64_t memory_bytes)
-      : catalog_(*catalog), memory_bytes_(memory_bytes) {}
+  // `catalog` outlives it. See PlanOptions for the others.
+  StageBuilder(const ColumnCatalog* catalog, uint64_t memory_bytes, uint64_t cores)
+      : catalog_(*catalog), memory_bytes_(memory_bytes), cores_(cores) {}
 
   // `needed` are the columns that later operators read.
   Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed,
@@ -52,7 +52,7 @@ class StageBuilder {
 
   // stage_builder_sorts.cc
   Stream Sort(Stream input, const Ordering& ordering, const ColumnSet& needed);
-  static bool GainsFromParallelSort(const Stream& input, const Ordering& ordering);
+  bool GainsFromParallelSort(const Stream& input, const Ordering& ordering) const;
   // Each task of the result has one range of the keys. `splitter` is a text column that no stream
   // has.
   Stream SortInParallel(Stream input, const Ordering& ordering, const ColumnSet& needed,
@@ -74,7 +74,7 @@ class StageBuilder {
   const std::vector<Stream>& stages() const { return stages_; }
 
  private:
-  static uint32_t ReducersFor(uint64_t bytes);
+  uint32_t ReducersFor(uint64_t bytes) const;
   static std::vector<SortKey> Ascending(const Expressions& expressions);
   Stream FullJoin(Stream left, Stream right, const Expressions& conditions,
                   const ColumnSet& needed);
@@ -93,6 +93,7 @@ class StageBuilder {
 
   const ColumnCatalog& catalog_;
   const uint64_t memory_bytes_;
+  const uint64_t cores_;
   std::vector<Stream> stages_;
   absl::Status status_;
 };

@@ -39,7 +39,7 @@ Stream StageBuilder::Sort(Stream input, const Ordering& ordering, const ColumnSe
   return out;
 }
 
-bool StageBuilder::GainsFromParallelSort(const Stream& input, const Ordering& ordering) {
+bool StageBuilder::GainsFromParallelSort(const Stream& input, const Ordering& ordering) const {
   return !ordering.keys.empty() && ordering.offset == 0 && ordering.limit == kNoLimit &&
          !input.grouped && ReducersFor(input.bytes) > 1;
 }

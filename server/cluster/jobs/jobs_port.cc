@@ -22,11 +22,15 @@ std::vector<GroupId> JobsPort::GroupsOf(const std::vector<KeyRange>& ranges) con
 // each has of the same keys.
 uint64_t JobsPort::SlicesWanted() const {
   constexpr uint64_t kOfEachCore = 4;
+  return kOfEachCore * ClusterCores();
+}
+
+uint64_t JobsPort::ClusterCores() const {
   uint64_t cores = 0;
   for (const auto& [id, store] : cluster_->stores()) {
     if (store.state != shardctrler::StoreState::kGone) cores += store.cores;
   }
-  return kOfEachCore * std::max<uint64_t>(cores, 1);
+  return std::max<uint64_t>(cores, 1);
 }
 
 void JobsPort::AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout,

@@ -80,6 +80,7 @@ class JobsPort : public jobs::Port {
   // Asks each group's leader: all answers, or the first failure once all have ended.
   void AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout, Done<Answers> done);
   void Clocks(const std::vector<KeyRange>& ranges, Timestamp at, Done<Timestamp> done);
+  uint64_t ClusterCores() const;  // at least 1
   uint64_t SlicesWanted() const;
   // `inputs`: in key order. `aggregates`: map tasks shuffle one state for each key.
   void CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs, bool aggregates,

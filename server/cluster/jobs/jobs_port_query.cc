@@ -138,6 +138,7 @@ void JobsPort::CheckDroppable(const jobs::Destination& output, Done<jobs::Nothin
 
 void JobsPort::BindQuery(const std::shared_ptr<Planning>& planning) {
   planning->options.cluster_version = cluster_->identity().version;
+  planning->options.cores = ClusterCores();
   planning->memory_bytes = Effective(planning->spec.limits, jobs_->settings()).memory_bytes;
   // The plan fixes the sizes of hash tables, so that attempts write the same bytes on every store.
   if (store_ != nullptr)
