@@ -152,13 +152,12 @@ absl::StatusOr<internal::v1::JobCutResponse> CutServed(const storage::Engine& en
 }
 
 std::vector<jobs::Slice> JoinParts(const std::vector<KeyRange>& inputs,
-                                   std::vector<jobs::Slice> parts, uint64_t slice_bytes,
+                                   std::vector<InputPart> parts, uint64_t slice_bytes,
                                    uint64_t slices) {
-  std::sort(parts.begin(), parts.end(), [](const jobs::Slice& a, const jobs::Slice& b) {
-    return a.range.start < b.range.start;
-  });
+  std::sort(parts.begin(), parts.end(),
+            [](const InputPart& a, const InputPart& b) { return a.range.start < b.range.start; });
   uint64_t bytes = 0;
-  for (const jobs::Slice& part : parts) bytes += part.bytes;
+  for (const InputPart& part : parts) bytes += part.bytes;
   uint64_t wanted = slice_bytes != 0
                         ? slice_bytes
                         : std::clamp<uint64_t>(bytes / slices, kFineSliceBytes, kCoarseSliceBytes);
@@ -170,10 +169,13 @@ std::vector<jobs::Slice> JoinParts(const std::vector<KeyRange>& inputs,
     jobs::Slice slice{{input.start, input.end}, 0};
     while (next < parts.size() && parts[next].range.start < input.start) ++next;
     for (; next < parts.size() && input.Contains(parts[next].range.start); ++next) {
-      const jobs::Slice& part = parts[next];
-      // It begins anew where a part begins, once it has enough.
-      if (slice.bytes > 0 && slice.bytes + part.bytes / 2 > wanted &&
-          part.range.start > slice.range.start) {
+      const InputPart& part = parts[next];
+      const bool full = slice.bytes + part.bytes / 2 > wanted;
+      // The store that runs a task may have no replica of a second group.
+      const bool leaves_group = slice_bytes == 0 && slice.bytes >= wanted / 4 &&
+                                out.size() < jobs::kSlicesMax / 8 &&
+                                part.group != parts[next - 1].group;
+      if (slice.bytes > 0 && (full || leaves_group) && part.range.start > slice.range.start) {
         slice.range.end = part.range.start;
         out.push_back(slice);
         slice = {{part.range.start, input.end}, 0};

@@ -29,12 +29,18 @@ absl::StatusOr<internal::v1::JobCutResponse> CutServed(const storage::Engine& en
 absl::StatusOr<internal::v1::JobCutResponse> FindClientKeys(const storage::Engine& engine,
                                                             GroupId group, const ServedPart& part);
 
-// The inputs, in order, as slices of about `slice_bytes`, or with 0 as `slices` of the same size,
-// if these are neither very small nor very large.
+struct InputPart {
+  KeyRange range;
+  uint64_t bytes = 0;
+  GroupId group = {};  // that serves it
+};
+
+// The inputs, in order, as slices of about `slice_bytes`. With 0, there are about `slices` of them,
+// unless these would be very small or very large, and they also end where the group changes.
 // `parts`: what groups said, in any order; shards may have moved between two answers, so that
 // keys are in two parts, or in none.
 std::vector<jobs::Slice> JoinParts(const std::vector<KeyRange>& inputs,
-                                   std::vector<jobs::Slice> parts, uint64_t slice_bytes,
+                                   std::vector<InputPart> parts, uint64_t slice_bytes,
                                    uint64_t slices);
 
 // No slices are smaller, or larger, if the job does not say what it wants.

@@ -94,16 +94,17 @@ struct JobsPort::Cutting {
   uint64_t slices_min = 0;
   bool aggregates_in_one_group = false;
   size_t waits = 0;
-  std::vector<jobs::Slice> parts;
+  std::vector<InputPart> parts;
   uint64_t bytes = 0;
   absl::Status failed;
   Done<std::vector<jobs::Slice>> done;
 
   // INVALID_ARGUMENT once there are more than are ever made: the rest need not be looked at.
-  void Add(const wire::JobCutResponse& more) {
+  void Add(GroupId group, const wire::JobCutResponse& more) {
     for (const auto& slice : more.slices()) {
-      parts.push_back(
-          {{slice.range().start(), slice.range().end()}, std::max<uint64_t>(slice.bytes(), 1)});
+      parts.push_back({{slice.range().start(), slice.range().end()},
+                       std::max<uint64_t>(slice.bytes(), 1),
+                       group});
       bytes += slice.bytes();
     }
     if (slice_bytes == 0 || bytes / slice_bytes < 2 * uint64_t{jobs::kSlicesMax}) return;
@@ -165,7 +166,7 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
                 input](const absl::StatusOr<wire::StoreResponse>& answer) {
     if (alive.expired()) return;
     if (answer.ok()) {
-      cutting->Add(answer->job_cut());
+      cutting->Add(group, answer->job_cut());
       const std::string& next = answer->job_cut().next_key();
       if (!next.empty() && cutting->failed.ok()) return CutFrom(cutting, group, input, next);
     } else {

@@ -28,7 +28,7 @@ void ExpectExactly(const std::vector<KeyRange>& inputs, const std::vector<jobs::
 }
 
 TEST(JobCutTest, SlicesAreOfTheSizeThatIsAskedFor) {
-  std::vector<jobs::Slice> parts;
+  std::vector<InputPart> parts;
   for (uint64_t i = 0; i < 100; ++i) parts.push_back({{Key(i), Key(i + 1)}, 10});
   std::vector<KeyRange> inputs = {{Key(0), Key(100)}};
   auto slices = JoinParts(inputs, parts, 100, 24);
@@ -37,10 +37,21 @@ TEST(JobCutTest, SlicesAreOfTheSizeThatIsAskedFor) {
   for (const jobs::Slice& slice : slices) EXPECT_EQ(slice.bytes, 100u);
   // By the size of the input there are some for each of the threads, but no tiny ones.
   EXPECT_EQ(JoinParts(inputs, parts, 0, 24).size(), 1u);
-  for (jobs::Slice& part : parts) part.bytes = 4 << 20;
+  for (InputPart& part : parts) part.bytes = 4 << 20;
   slices = JoinParts(inputs, parts, 0, 24);
   EXPECT_GE(slices.size(), 20u);
   EXPECT_LE(slices.size(), 30u);
+}
+
+TEST(JobCutTest, ASliceEndsWhereItsGroupEndsUnlessItIsSmall) {
+  std::vector<InputPart> parts;
+  for (uint64_t i = 0; i < 12; ++i)
+    parts.push_back({{Key(i), Key(i + 1)}, 4 << 20, GroupId(i == 0 ? 2 : i < 8 ? 3 : 4)});
+  const std::vector<KeyRange> inputs = {{Key(0), Key(12)}};
+  auto slices = JoinParts(inputs, parts, 0, 1);
+  ExpectExactly(inputs, slices);
+  ASSERT_EQ(slices.size(), 2u);
+  EXPECT_EQ(slices[1].range.start, Key(8));
 }
 
 TEST(JobCutTest, NothingIsOneSlice) {
@@ -49,7 +60,7 @@ TEST(JobCutTest, NothingIsOneSlice) {
 }
 
 TEST(JobCutTest, TerabytesAreNoMoreSlicesThanAJobMayHave) {
-  std::vector<jobs::Slice> parts;
+  std::vector<InputPart> parts;
   for (uint64_t i = 0; i < 100'000; ++i) parts.push_back({{Key(i), Key(i + 1)}, 1 << 30});
   std::sort(parts.begin(), parts.end(),
             [](const auto& a, const auto& b) { return a.range.start < b.range.start; });
@@ -84,7 +95,7 @@ TEST(JobCutTest, WhatMovedMeanwhileIsInOneSlice) {
   Random random(7);
   for (int round = 0; round < 2'000; ++round) {
     std::vector<KeyRange> inputs = {{Key(0), Key(100)}, {Key(200), round % 2 == 0 ? "" : Key(300)}};
-    std::vector<jobs::Slice> parts;
+    std::vector<InputPart> parts;
     for (uint64_t n = random.Below(12); n > 0; --n) {
       uint64_t from = random.Below(100) + (random.Chance(0.5) ? 200 : 0);
       uint64_t to = from + 1 + random.Below(30);
