@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "mapreduce/coordinator/locality.h"
+
 namespace kvd::jobs {
 namespace {
 
@@ -140,15 +142,10 @@ void TaskAssigner::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
   }
 }
 
-bool TaskAssigner::IsNear(const Entry& entry, const TaskId& task, StoreId store) const {
-  if (task.phase == Phase::kReduce) return true;
-  std::vector<StoreId> holders = leader_.port->Holders(entry.Find(task)->slice);
-  return std::find(holders.begin(), holders.end(), store) != holders.end();
-}
-
 std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, StoreId store) {
   JobRun& run = attempts_->MutableRun(id);
   FillWaiting(id, entry, &run);
+  LocalTasks local(store);
   std::optional<TaskId> far;
   size_t looked = 0;
   for (auto it = run.waiting.begin(); it != run.waiting.end() && looked < kNearLookMax;) {
@@ -160,12 +157,21 @@ std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, Store
     ++it;
     ++looked;
     if (!MayRunHere(id, entry, task, store)) continue;
-    if (IsNear(entry, task, store)) return task;
+    if (task.phase == Phase::kReduce) return task;
+    if (local.Add(task, leader_.port->Holders(entry.Find(task)->slice))) continue;
     TaskRun& waits = run.tasks[task];
     if (waits.waits_since == kLongAgo) waits.waits_since = leader_.now;
     if (!far && leader_.now >= waits.waits_since + leader_.options.locality_wait) far = task;
   }
-  return far;
+  if (std::optional<TaskId> task = local.Choose()) {
+    run.local_start = leader_.now;
+    return task;
+  }
+  // A remote read costs several times as much, also on the store that serves it. It does not pay if
+  // the holders are about to start the remaining tasks.
+  const bool holders_are_close = leader_.now < run.local_start + leader_.options.locality_wait &&
+                                 run.waiting.size() <= 2 * size_t{run.running};
+  return holders_are_close ? std::nullopt : far;
 }
 
 // When most tasks of a stage are done, a task at under half the median pace gets a second attempt

@@ -35,7 +35,6 @@ class TaskAssigner {
   // Suspects are tasks that may have crashed a store: Entry::suspects.
   bool RunsSuspect(StoreId store) const;
   std::optional<std::pair<JobId, TaskId>> NextSuspect(StoreId store) const;
-  bool IsNear(const Entry& entry, const TaskId& task, StoreId store) const;
   Assignment Begin(JobId id, const Entry& entry, const TaskId& task, StoreId store, bool backup);
 
   const LeaderContext& leader_;

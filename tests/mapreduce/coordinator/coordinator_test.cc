@@ -35,6 +35,7 @@ class TestPort : public Port {
     ADD_FAILURE() << "no job of these tests is standing";
   }
   std::vector<StoreId> Holders(const Slice& slice) override {
+    if (holders) return holders(slice);
     return {StoreId(slice.range.start == "k" ? 1 : 2)};
   }
   void Stage(const JobKey&, const JobSpec& spec, const std::vector<Winner>&,
@@ -51,6 +52,7 @@ class TestPort : public Port {
   }
 
   int maps = 2;
+  std::function<std::vector<StoreId>(const Slice&)> holders;
   QueryPlan plan;
   absl::StatusOr<Staged> staged = Staged();
   std::vector<std::function<void()>> calls;
@@ -164,6 +166,33 @@ class CoordinatorTest : public testing::Test {
   std::vector<ProgressMark> marks_;
   std::unique_ptr<Coordinator> coordinator_;
 };
+
+TEST_F(CoordinatorTest, AStoreTakesLocalTasksFromTheLongestBacklog) {
+  port_.maps = 6;
+  port_.holders = [](const Slice& slice) {
+    return std::vector{StoreId(1), StoreId(slice.range.start < "k2" ? 2 : 3)};
+  };
+  Lead();
+  Submit();
+  Pass(seconds(1));
+  std::vector<uint32_t> tasks;
+  for (const Assignment& started : Ask(1, 3).start) tasks.push_back(started.id.task.number);
+  EXPECT_EQ(tasks, (std::vector<uint32_t>{2, 3, 0}));
+}
+
+TEST_F(CoordinatorTest, TheLastTasksAreLeftToStoresThatKeepStartingThem) {
+  port_.maps = 3;
+  port_.holders = [](const Slice&) { return std::vector{StoreId(1)}; };
+  Lead();
+  Submit();
+  Pass(seconds(1));
+  EXPECT_TRUE(Ask(2, 1).start.empty());
+  Pass(seconds(1));
+  ASSERT_EQ(Ask(1, 1).start.size(), 1u);
+  EXPECT_TRUE(Ask(2, 1).start.empty());
+  Pass(seconds(1));
+  EXPECT_EQ(Ask(2, 1).start.size(), 1u);
+}
 
 TEST_F(CoordinatorTest, ANewLeaderWaitsForALeaseAndAdoptsWhatRuns) {
   Lead();
