@@ -9,8 +9,8 @@
 namespace kvd::jobs {
 namespace {
 
-// So many parts begin to come when one is begun with.
-constexpr size_t kPartsAhead = 4;
+// The start of one part also requests the starts of so many further parts.
+constexpr size_t kPartsAhead = 16;
 constexpr uint64_t kPieceBytesMin = 64 << 10;
 constexpr uint64_t kPieceBytesMax = 1 << 20;
 

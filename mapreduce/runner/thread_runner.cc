@@ -25,6 +25,8 @@
 namespace kvd::jobs {
 namespace {
 
+// They mostly wait for other stores, so their number does not depend on the cores.
+constexpr size_t kHelperThreads = 16;
 constexpr uint32_t kThreadsMax = 64;
 constexpr std::string_view kDryRunPrefix = "dry-run-";
 
@@ -78,7 +80,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
         logs_(options_.directory + "/logs", options_.logs, WallMillis),
         marks_(options_.directory + "/running", options_.threads + options_.spare_threads),
         catalog_(options_.guests),
-        helpers_(std::min(2 * options_.threads + 1, 16U)),
+        helpers_(kHelperThreads),
         pace_(options_.threads),
         floor_(options_.floor_percent),
         worker_memory_(options_.guests.memory_bytes) {
