@@ -96,11 +96,20 @@ bool DirectIterator::OpenSources() {
   for (const rocksdb::SstFileMetaData* file : overlapping) {
     auto cursor = std::make_unique<TableCursor>(options_.upper, snapshot_->GetSequenceNumber());
     if (!cursor->Open(db_->GetFileSystem(), *file, options_.lower)) return false;
+    for (FileTombstone& tombstone : cursor->Tombstones())
+      tombstones_.push_back(std::move(tombstone));
     sources_.push_back(std::move(cursor));
     if (file->oldest_blob_file_number != 0 && blobs_ == nullptr)
       blobs_ = NewRocksIterator(db_, files_, snapshot_, options_);
   }
-  return true;
+  return tombstones_.size() <= kTombstonesMax;
+}
+
+bool DirectIterator::MayBeHidden(const RowSource::Row& row) const {
+  return std::ranges::any_of(tombstones_, [&row](const FileTombstone& tombstone) {
+    return row.sequence < tombstone.sequence && row.key >= tombstone.start &&
+           row.key < tombstone.end;
+  });
 }
 
 void DirectIterator::ReadBlob() {
@@ -168,6 +177,10 @@ void DirectIterator::Settle() {
   while (!order_.empty()) {
     const RowSource::Row& newest = order_.front()->row();
     Overwrite(newest.key, &key_);
+    if (!tombstones_.empty() && MayBeHidden(newest)) {
+      HandOver();
+      return rocks_->Seek(key_);
+    }
     if (newest.in_blob_file) return ReadBlob();
     if (!newest.deleted || !PassKey()) return;
   }

@@ -2,7 +2,7 @@
 // builds with assertions, takes several times as long for a short row.
 //
 // It gives exactly the rows that RocksDB gives. Whenever it meets something that it does not
-// handle, it goes on with RocksDB's iterator from the same place: a range tombstone over its range,
+// handle, it goes on with RocksDB's iterator from the same place: a row below a range tombstone,
 // an unknown format, a failed read, a wrong checksum. So RocksDB alone reports damage.
 #pragma once
 
@@ -24,6 +24,8 @@ class DirectIterator final : public Iterator {
   static constexpr uint64_t kBytesMin = 256 << 10;
   // Each takes a descriptor, and memory for its index.
   static constexpr size_t kFilesMax = 32;
+  // Each row may be compared with all of them.
+  static constexpr size_t kTombstonesMax = 16;
 
   // All outlive it. Requires: an upper bound, and no memtable has a tombstone within the bounds
   // that the snapshot sees.
@@ -56,6 +58,8 @@ class DirectIterator final : public Iterator {
   bool PassKey();
   // Moves to the first key that is not deleted, from the first source's on.
   void Settle();
+  // RocksDB cuts a tombstone at the bounds of its file, so such a row may still be visible.
+  bool MayBeHidden(const RowSource::Row& row) const;
   // Moves `blobs_` to `key_`, or hands over if that fails.
   void ReadBlob();
   void HandOver();
@@ -68,6 +72,7 @@ class DirectIterator final : public Iterator {
   std::vector<std::unique_ptr<RowSource>> sources_;
   // The sources that have a row, in the order of these rows.
   std::vector<RowSource*> order_;
+  std::vector<FileTombstone> tombstones_;  // of all files
   std::string key_;
   // RocksDB's iterator, for the values in blob files. Null if no source refers to one.
   std::unique_ptr<Iterator> blobs_;

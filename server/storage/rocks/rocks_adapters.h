@@ -76,14 +76,21 @@ class RocksBatch : public WriteBatch {
   void Put(std::string_view key, std::string_view value) override { batch.Put(S(key), S(value)); }
   void Delete(std::string_view key) override {
     batch.Delete(S(key));
-    deletes_versions = deletes_versions || MayHoldVersions(key, key);
+    NoteDeleted(key, key);
   }
   void DeleteRange(std::string_view begin, std::string_view end) override {
     batch.DeleteRange(S(begin), S(end));
-    deletes_versions = deletes_versions || MayHoldVersions(begin, end);
+    NoteDeleted(begin, end);
   }
   rocksdb::WriteBatch batch;
-  bool deletes_versions = false;
+  std::optional<DeletedSpan> deleted_versions;
+
+ private:
+  void NoteDeleted(std::string_view first, std::string_view last) {
+    if (!MayHoldVersions(first, last)) return;
+    if (deleted_versions) return deleted_versions->Add(first, last);
+    deleted_versions = {std::string(first), std::string(last)};
+  }
 };
 
 // Other errors of flushes and compactions come back from the next write.

@@ -255,9 +255,10 @@ absl::Status RocksEngine::WriteWithoutLog(WriteBatch& batch) {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   auto& rocks = static_cast<RocksBatch&>(batch);
-  if (rocks.deletes_versions) deletes_->BeginWrite();
+  if (rocks.deleted_versions) deletes_->BeginWrite();
   rocksdb::Status written = db_->Write(options, &rocks.batch);
-  if (rocks.deletes_versions) deletes_->EndWrite(db_->GetLatestSequenceNumber());
+  if (rocks.deleted_versions)
+    deletes_->EndWrite(*rocks.deleted_versions, db_->GetLatestSequenceNumber());
   return Convert(written);
 }
 
@@ -305,7 +306,7 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
   }
   deletes_->BeginWrite();
   status = Convert(db_->DeleteRange(write, db_->DefaultColumnFamily(), first, last));
-  deletes_->EndWrite(db_->GetLatestSequenceNumber());
+  deletes_->EndWrite({first.ToString(), last.ToString()}, db_->GetLatestSequenceNumber());
   if (status.ok()) status = Convert(db_->Flush(rocksdb::FlushOptions()));
   if (!status.ok()) return status;
   // All is hidden, durably: in which order it goes does not matter now.

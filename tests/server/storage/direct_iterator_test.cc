@@ -121,6 +121,21 @@ TEST_F(DirectIteratorTest, IsNotUsedUntilDeletesOfVersionsAreFlushed) {
   EXPECT_FALSE(Compare(*engine_->Snapshot()));
 }
 
+TEST_F(DirectIteratorTest, IsUsedBesideUnflushedDeletes) {
+  PutAll();
+  Change([](WriteBatch& batch) { batch.DeleteRange(Key(10'000), Key(10'100)); }, /*flush=*/false);
+  EXPECT_TRUE(Compare(*engine_->Snapshot(), 0, 10'000));
+  EXPECT_FALSE(Compare(*engine_->Snapshot(), 0, 10'001));
+  EXPECT_FALSE(Compare(*engine_->Snapshot(), 10'099, kKeys));
+  EXPECT_TRUE(Compare(*engine_->Snapshot(), 10'101, kKeys));
+  // More writes than are tracked one by one.
+  for (int i = 0; i < 300; ++i)
+    Change([](WriteBatch& batch) { batch.Delete(Key(10'050)); }, /*flush=*/false);
+  Change([](WriteBatch& batch) { batch.Delete(Key(kKeys - 1)); }, /*flush=*/false);
+  EXPECT_TRUE(Compare(*engine_->Snapshot(), 0, 10'000));
+  EXPECT_FALSE(Compare(*engine_->Snapshot(), 10'101, kKeys));
+}
+
 TEST_F(DirectIteratorTest, HandsOverWhereARangeTombstoneOverlaps) {
   PutAll();
   Change([](WriteBatch& batch) { batch.DeleteRange(Key(10'000), Key(10'100)); }, /*flush=*/true);
@@ -137,9 +152,47 @@ TEST_F(DirectIteratorTest, ReadsAStateThatWasIngested) {
   ASSERT_TRUE(staging.ok());
   for (uint64_t n = 0; n < kKeys; n += 2) ASSERT_TRUE((*staging)->Put(Key(n), Value(n)).ok());
   ASSERT_TRUE(engine_->Ingest(*std::move(staging)).ok());
-  Compare(*engine_->Snapshot());
+  EXPECT_TRUE(Compare(*engine_->Snapshot()));
   ASSERT_TRUE(engine_->CompactAll().ok());
   EXPECT_TRUE(Compare(*engine_->Snapshot()));
+}
+
+TEST_F(DirectIteratorTest, AnIngestedTombstoneHidesTheRowsBelowIt) {
+  auto staging = engine_->NewStaging(Key(5'000), Key(6'000));
+  ASSERT_TRUE(staging.ok());
+  ASSERT_TRUE((*staging)->Put(Key(5'500), "ingested").ok());
+  // A finished staging is ingested without clearing its range.
+  ASSERT_TRUE((*staging)->Finish().ok());
+  PutAll();
+  ASSERT_TRUE(engine_->Ingest(*std::move(staging)).ok());
+  auto view = engine_->Snapshot();
+  auto it = Iterate(*view, 0, kKeys, /*bulk=*/true);
+  it->Seek(Key(5'000));
+  ASSERT_TRUE(it->Valid());
+  EXPECT_EQ(it->value(), "ingested");
+}
+
+TEST_F(DirectIteratorTest, RowsAroundRangeTombstonesAreThoseOfRocksDb) {
+  PutAll();
+  std::vector<std::unique_ptr<View>> views;
+  int direct = 0;
+  for (int round = 0; round < 30; ++round) {
+    const uint64_t from = random_.Below(kKeys - 3'000), to = from + random_.Between(1, 3'000);
+    const bool refills = round % 4 != 3;
+    auto replace = [&](WriteBatch& batch) {
+      batch.DeleteRange(Key(from), Key(to));
+      for (uint64_t n = from; n < to; n += refills ? 1 : 3) batch.Put(Key(n), Value(n));
+    };
+    Change(replace, /*flush=*/true);
+    if (round % 10 == 9) {
+      views.clear();
+      ASSERT_TRUE(engine_->CompactAll().ok());
+    }
+    views.push_back(engine_->Snapshot());
+    direct += Compare(*views.back());
+    Compare(*views[random_.Below(views.size())]);
+  }
+  EXPECT_GT(direct, 0);
 }
 
 TEST_F(DirectIteratorTest, SkipsTheFilesWithoutNewerVersions) {

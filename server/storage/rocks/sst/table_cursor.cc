@@ -22,6 +22,13 @@ bool TableCursor::Open(rocksdb::FileSystem* files, const rocksdb::SstFileMetaDat
   return last.has_value();
 }
 
+std::vector<FileTombstone> TableCursor::Tombstones() const {
+  std::vector<FileTombstone> tombstones = file_.tombstones();
+  for (FileTombstone& tombstone : tombstones)
+    tombstone.sequence = std::max(tombstone.sequence, sequence_min_);
+  return tombstones;
+}
+
 bool TableCursor::Enter(size_t block) {
   std::optional<BlockIndex::Entry> entry = file_.index().At(block);
   if (!entry) return false;

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/storage/rocks/sst/table_file.h"
 
@@ -43,6 +44,9 @@ class TableCursor final : public RowSource {
   // Only keys from `lower` on may be sought. False as TableFile::Open.
   bool Open(rocksdb::FileSystem* files, const rocksdb::SstFileMetaData& file,
             std::string_view lower);
+
+  // The range tombstones that overlap the cursor's range.
+  std::vector<FileTombstone> Tombstones() const;
 
   bool Seek(std::string_view key) override;
   bool Next() override;

@@ -85,14 +85,16 @@ std::optional<TableFile::Named> TableFile::ReadNamed(BlockHandle handle) {
 }
 
 // A tombstone's key is its tagged start, its value its end.
-bool TableFile::HasNoTombstone(BlockHandle handle, std::string_view lower, std::string_view upper) {
+bool TableFile::ReadTombstones(BlockHandle handle, std::string_view lower, std::string_view upper) {
   BlockEntries entries;
   entries.Open(ReadBlock(handle).value_or(""));
   while (entries.Next()) {
     std::string_view start = entries.key();
     if (start.size() < kRowTagBytes) return false;
+    const uint64_t tag = LittleEndian(start.substr(start.size() - kRowTagBytes));
     start.remove_suffix(kRowTagBytes);
-    if (start < upper && entries.value() > lower) return false;
+    if (start < upper && entries.value() > lower)
+      tombstones_.push_back({std::string(start), std::string(entries.value()), tag >> 8});
   }
   return entries.ok();
 }
@@ -127,7 +129,7 @@ bool TableFile::Open(rocksdb::FileSystem* files, const std::string& path, uint64
   std::optional<Named> meta = ReadNamed(meta_handle);
   if (!meta) return false;
   auto tombstones = meta->find("rocksdb.range_del");
-  if (tombstones != meta->end() && !HasNoTombstone(HandleIn(tombstones->second), lower, upper))
+  if (tombstones != meta->end() && !ReadTombstones(HandleIn(tombstones->second), lower, upper))
     return false;
   std::optional<Named> properties = ReadNamed(HandleIn((*meta)["rocksdb.properties"]));
   if (!properties) return false;

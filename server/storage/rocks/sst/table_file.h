@@ -15,19 +15,29 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/storage/rocks/sst/table_block.h"
 
 namespace kvd::storage {
 
+// It hides the rows in [start, end) that have a lower sequence number.
+struct FileTombstone {
+  std::string start;
+  std::string end;
+  uint64_t sequence = 0;
+};
+
 class TableFile {
  public:
-  // False if the file can't be read, or has a range tombstone that overlaps [lower, upper).
+  // False if the file can't be read.
   bool Open(rocksdb::FileSystem* files, const std::string& path, uint64_t bytes,
             std::string_view lower, std::string_view upper);
 
   // Has at least the blocks that overlap the range.
   const TableIndex& index() const { return index_; }
+  // Those that overlap the range, with the sequence numbers of their tags.
+  const std::vector<FileTombstone>& tombstones() const { return tombstones_; }
   // Uncompressed, and valid until the next call. Nothing if it can't be read.
   std::optional<std::string_view> ReadBlock(BlockHandle handle);
 
@@ -39,11 +49,12 @@ class TableFile {
   std::optional<Named> ReadNamed(BlockHandle handle);
   bool ReadPartitions(const BlockIndex& top, bool tagged, std::string_view lower,
                       std::string_view upper);
-  bool HasNoTombstone(BlockHandle handle, std::string_view lower, std::string_view upper);
+  bool ReadTombstones(BlockHandle handle, std::string_view lower, std::string_view upper);
 
   std::unique_ptr<rocksdb::FSRandomAccessFile> file_;
   uint64_t bytes_ = 0;
   TableIndex index_;
+  std::vector<FileTombstone> tombstones_;
   // The bytes that were read last, from `window_offset_` on.
   std::string buffer_;
   std::string_view window_;

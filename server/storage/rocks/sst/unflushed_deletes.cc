@@ -1,6 +1,7 @@
 #include "server/storage/rocks/sst/unflushed_deletes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/storage/mvcc/mvcc_key.h"
 
@@ -8,6 +9,8 @@ namespace kvd::storage {
 namespace {
 
 constexpr size_t kGroupIdBytes = kSpacePrefixBytes - 1;
+// Further writes widen the span of the last one.
+constexpr size_t kTrackedWritesMax = 256;
 
 }  // namespace
 
@@ -22,10 +25,13 @@ void UnflushedDeletes::BeginWrite() {
   ++writing_;
 }
 
-void UnflushedDeletes::EndWrite(uint64_t sequence) {
+void UnflushedDeletes::EndWrite(DeletedSpan span, uint64_t sequence) {
   MutexLock lock(&mutex_);
   --writing_;
-  deleted_ = std::max(deleted_, sequence);
+  if (sequence <= flushed_) return;
+  if (writes_.size() < kTrackedWritesMax) return writes_.push_back({std::move(span), sequence});
+  writes_.back().span.Add(span.first, span.last);
+  writes_.back().sequence = std::max(writes_.back().sequence, sequence);
 }
 
 bool UnflushedDeletes::NoneIn(std::string_view lower, std::string_view upper) const {
@@ -33,12 +39,16 @@ bool UnflushedDeletes::NoneIn(std::string_view lower, std::string_view upper) co
   if (static_cast<Space>(lower[kGroupIdBytes]) != Space::kVersions) return false;
   if (upper > PrefixEnd(std::string(lower.substr(0, kSpacePrefixBytes)))) return false;
   MutexLock lock(&mutex_);
-  return writing_ == 0 && deleted_ <= flushed_;
+  return writing_ == 0 && std::ranges::none_of(writes_, [lower, upper](const Write& write) {
+           return write.span.first < upper && write.span.last >= lower;
+         });
 }
 
 void UnflushedDeletes::OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) {
   MutexLock lock(&mutex_);
   flushed_ = std::max(flushed_, info.largest_seqno);
+  std::erase_if(writes_,
+                [flushed = flushed_](const Write& write) { return write.sequence <= flushed; });
 }
 
 }  // namespace kvd::storage
