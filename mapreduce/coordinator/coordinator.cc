@@ -85,6 +85,7 @@ void Coordinator::Submit(const JobSpec& spec, uint64_t nonce,
                          std::function<void(absl::StatusOr<JobId>)> done) {
   absl::Status valid = kvd::jobs::Validate(spec, leader_.state->settings(), catalog_);
   if (!valid.ok()) return done(valid);
+  if (!leader_.state->FindNonce(nonce)) EndFailingView(spec);
   Command command;
   command.kind = CommandKind::kSubmit;
   command.spec = spec;
@@ -94,6 +95,26 @@ void Coordinator::Submit(const JobSpec& spec, uint64_t nonce,
     if (!result.ok()) return done(result.status());
     done(result->job);
   });
+}
+
+// Programs that were written for versions without recovery submit a failed continuous job again,
+// without cancelling it. The log applies this command before the submission.
+void Coordinator::EndFailingView(const JobSpec& successor) {
+  const Destination& output = successor.output;
+  if (!output.IsKeys() || output.drop != Dropped::kNothing ||
+      (successor.query && !output.replace_all))
+    return;
+  for (const auto& [id, entry] : leader_.state->jobs()) {
+    const std::string& failure = entry.job.standing.failure;
+    if (IsOver(entry.job.state) || failure.empty() || entry.spec->output.prefix != output.prefix ||
+        entry.spec->submitter != successor.submitter)
+      continue;
+    Command end = leader_.JobCommand(CommandKind::kEnd, id);
+    end.state = JobState::kFailed;
+    end.text = failure;
+    end.recovers = false;
+    return leader_.propose(end, [](const absl::StatusOr<Result>&) {});
+  }
 }
 
 void Coordinator::Cancel(JobId job, const std::string& reason,

@@ -59,6 +59,7 @@ class Coordinator {
   const AttemptLog& attempt_log() const { return attempts_.log(); }
 
  private:
+  void EndFailingView(const JobSpec& successor);
   void TellDrops(const Poll& poll, PollAnswer* answer) const;
 
   const uint64_t term_;

@@ -50,6 +50,24 @@ class StaleViews(unittest.TestCase):
         self.assertEqual((view["job_id"], view["warning"]), (job, ""))
         self.assertRegex(store.ctl("table", "show", "v"), r"\nage +[\d.]+ s\n")
 
+    def test_a_failing_job_is_replaced_by_its_next_submission(self):
+        store = self.store
+        store.load("m", "n\n1\n")
+        words = ["job", "submit", "query", "--input", "prefix:m/", "--select", "sum(n)",
+                 "--output", "prefix:again/", "--continuous"]
+        first = store.ctl(*words).strip()
+        store.ctl("job", "watch", first)
+        self.assertIn("in use", store.ctl(*words, code=5))
+        store.ctl("put", "m/x", "oops")
+        until(lambda: "its last update failed" in store.both("table", "show", "again")[1])
+        self.assertIn("in use", store.ctl("sql", "CREATE TABLE again AS SELECT 1", code=5))
+        store.ctl("job", "watch", store.ctl(*words).strip(), code=None)
+        self.assertIn("failed permanently", store.both("table", "show", "again")[1])
+        second = store.ctl(*words, "--bad-records", 1).strip()
+        self.addCleanup(store.ctl, "job", "cancel", second)
+        self.assertRegex(store.ctl("job", "show", first, code=None), r"(?s)state +failed.*oops")
+        until(lambda: "omits bad records" in store.both("table", "show", "again")[1])
+
     def test_a_reader_is_warned_without_seeing_the_rows_of_the_input(self):
         store = self.store
         store.issue("--users", "ann")

@@ -153,7 +153,8 @@ bool BackgroundRole::IsReplaced(const internal::v1::FailedJob& job) const {
   return std::any_of(all.upper_bound(jobs::JobId(job.job_id())), all.end(),
                      [&job](const auto& item) {
                        const jobs::JobSpec& spec = *item.second.spec;
-                       return spec.standing && spec.output.prefix == job.prefix();
+                       return spec.standing && spec.output.prefix == job.prefix() &&
+                              (!job.published() || HasOutput(item.second));
                      });
 }
 

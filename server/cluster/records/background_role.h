@@ -45,7 +45,7 @@ class BackgroundRole {
  private:
   // Failed standing jobs that were not dismissed, from the record and from the job history.
   std::vector<internal::v1::FailedJob> FailedJobs() const;
-  // Whether a later standing job writes to the job's output.
+  // Whether a later continuous job has the same prefix, and has replaced the job's rows if any.
   bool IsReplaced(const internal::v1::FailedJob& job) const;
   void RecordFailures();
   void Propose(const internal::v1::BackgroundCommand& command, const MachineLog::Done& done);
