@@ -152,7 +152,8 @@ class SqlCommand {
       std::cout << R"({"job_id": ")" << job.job_id() << "\", " << JsonBytes("prefix", prefix)
                 << (job.has_standing() ? "" : absl::StrCat(", \"rows\": ", rows)) << "}\n";
     } else if (Drops(job.spec())) {
-      std::cout << "OK " << Escape(prefix) << " is dropped\n";
+      std::cout << "OK " << Escape(prefix) << " is dropped"
+                << (job.spec().output().if_exists() ? ", if it existed\n" : "\n");
     } else if (job.has_standing()) {
       std::cout << "OK job " << job.job_id() << " maintains " << Escape(prefix) << "\n";
     } else {

@@ -43,6 +43,11 @@ std::optional<TableText> TableFor(const std::vector<TablePart>& parts, const Row
   const TableLayout& layout = parts[0].descriptor.layout;
   if (args.format == "text" || (args.format == "jsonl" && (!layout || layout.format == "json")))
     return std::nullopt;
+  if (layout.format == "json") {
+    throw Failure{absl::FailedPreconditionError(
+        "the rows of \"" + Escape(args.prefix) +
+        "\" are JSON: export them as jsonl, or select their fields with kvctl sql")};
+  }
   if (layout.format != "csv") {
     throw Failure{absl::FailedPreconditionError(
         "the prefix \"" + Escape(args.prefix) +
