@@ -1,6 +1,7 @@
 // The C++ client's SQL API on a real store.
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvd/jobs.h"
 #include "kvd/sql.h"
 #include "tests/cluster/harness/mini_cluster.h"
 
@@ -86,6 +87,25 @@ TEST_F(SqlClient, TablesAndViewsAreCreatedOnce) {
   const uint64_t view = (*result)->job().id;
   EXPECT_TRUE(MiniCluster::Await([&] { return sql_->Cancel(view).ok(); }));
   EXPECT_TRUE(absl::IsCancelled(sql_->Wait(view).status()));
+}
+
+TEST_F(SqlClient, ReadersOfAStaleViewAreWarned) {
+  auto jobs = Jobs::Connect({.addresses = {cluster_.Address(1)}}).value();
+  ASSERT_TRUE(client_->Put("n/a", "1").ok());
+  ASSERT_EQ(
+      sql_->Execute("CREATE MATERIALIZED VIEW v AS SELECT sum(value::int) FROM kv('n/')").status(),
+      absl::OkStatus());
+  auto is_stale = [&jobs] {
+    auto views = jobs->Views("v/");
+    return views.ok() && views->size() == 1 && !views->front().warning.empty();
+  };
+  ASSERT_TRUE(client_->Put("n/b", "two").ok());
+  ASSERT_TRUE(MiniCluster::Await(is_stale));
+  auto result = sql_->Execute("SELECT * FROM v");
+  ASSERT_THAT(RowsOf(result), ElementsAre(SqlCells{"1"}));
+  EXPECT_THAT((*result)->warnings(), ElementsAre(HasSubstr("is stale")));
+  EXPECT_EQ(jobs->Warnings((*result)->job().id).value(), (*result)->warnings());
+  EXPECT_TRUE(jobs->Views("n/").value().empty());
 }
 
 }  // namespace

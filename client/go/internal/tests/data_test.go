@@ -157,3 +157,14 @@ func TestSQLValuesSurviveARoundTrip(t *testing.T) {
 	equal(t, must(db.SQL(ctx, "EXPLAIN SELECT n FROM one")).Next(), true)
 	fails(t, errorOf(db.SQL(ctx, "SELECT $1", struct{}{})), kvd.ErrInvalidArgument, "$1")
 }
+
+func TestReadersOfAStaleViewAreWarned(t *testing.T) {
+	db := connect(t)
+	must(db.Put(ctx, "viewed/a", []byte("1")))
+	view := must(db.SQL(ctx, "CREATE MATERIALIZED VIEW stale AS SELECT sum(value::int) FROM kv('viewed/')"))
+	defer func() { check(view.Job.Cancel(ctx, "")) }()
+	equal(t, len(must(db.Views(ctx, "viewed/"))), 0)
+	must(db.Put(ctx, "viewed/b", []byte("two")))
+	until(t, "the view's warning", func() bool { return must(db.Views(ctx, "stale/"))[0].Warning != "" })
+	equal(t, len(must(db.SQL(ctx, "SELECT * FROM stale")).Warnings), 1)
+}
