@@ -95,6 +95,8 @@ DescriptorRows EncodeTable(std::string_view prefix,
   std::optional<std::string>& types = rows[TypesKey(prefix)];
   if (descriptor && !descriptor->types.empty())
     types = absl::StrCat(descriptor->layout.format, ",", EncodeTypes(descriptor->types));
+  std::optional<std::string>& rules = rows[RulesKey(prefix)];
+  if (descriptor && !descriptor->rules.empty()) rules = descriptor->rules;
   return rows;
 }
 
@@ -103,17 +105,23 @@ TableCatalog DecodeCatalog(const DescriptorRows& rows) {
   for (const auto& [key, value] : rows) {
     if (!value) continue;
     std::string prefix(TableOfKey(key));
-    if (!IsTypesKey(key)) {
+    if (!IsDetailKey(key)) {
       catalog[prefix] = DecodeDescriptor(*value);
-    } else if (auto table = catalog.find(prefix); table != catalog.end()) {
+      continue;
+    }
+    auto table = catalog.find(prefix);
+    if (table == catalog.end()) continue;
+    if (IsTypesKey(key)) {
       table->second.types = StoredTypes(table->second.layout, *value);
+    } else if (table->second.layout.format == "csv") {
+      table->second.rules = *value;
     }
   }
   return catalog;
 }
 
 std::string_view TableOfKey(std::string_view key) {
-  if (IsTypesKey(key)) key.remove_suffix(kTypesSuffix.size());
+  if (IsDetailKey(key)) key.remove_suffix(kTypesSuffix.size());
   return key.substr(kDescriptorPrefix.size());
 }
 

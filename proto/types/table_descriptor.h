@@ -13,6 +13,8 @@
 //
 //   stored types = format "," types
 //   types        = (name type ("declared" | "inferred" | "empty"))*
+//
+// The rules by which imports convert the cells of CSV files have a further key (see RulesKey).
 #pragma once
 
 #include <map>
@@ -29,6 +31,8 @@ namespace kvd {
 
 inline constexpr std::string_view kDescriptorPrefix = ".kvd/tables/";
 inline constexpr std::string_view kTypesSuffix{"\0types", 6};
+inline constexpr std::string_view kRulesSuffix{"\0rules", 6};
+static_assert(kRulesSuffix.size() == kTypesSuffix.size());
 
 // The longest identifier that SQL is certain to receive whole. The parser truncates identifiers to
 // 63 bytes at the boundary of a UTF-8 character, so one of 60 bytes or more may have been longer.
@@ -59,6 +63,8 @@ struct TableDescriptor {
   std::set<std::string> pending;
   // In the order of the columns. Empty: unknown, as for a table that an earlier version imported.
   std::vector<ColumnType> types = {};
+  // Of the import that created a CSV table; see EncodeRules in the client. Stores do not read them.
+  std::string rules = {};
 
   bool operator==(const TableDescriptor&) const = default;
 };
@@ -78,15 +84,15 @@ struct TablePart {
   bool has_rows = true;  // false only if a reader has found the range empty
 };
 
-// Without the types.
+// Without the types and the rules.
 std::string EncodeDescriptor(const TableDescriptor& descriptor);
 // A malformed value gives a descriptor that CheckValid refuses, and that encodes to the same bytes.
 TableDescriptor DecodeDescriptor(std::string_view value);
 std::string EncodeTypes(const std::vector<ColumnType>& types);
 // Empty if the value is malformed.
 std::vector<ColumnType> DecodeTypes(std::string_view value);
-// The keys to write in one atomic step, so that the table has this descriptor and its types, or no
-// descriptor.
+// The keys to write in one atomic step, so that the table has this descriptor with its types and
+// rules, or no descriptor.
 DescriptorRows EncodeTable(std::string_view prefix,
                            const std::optional<TableDescriptor>& descriptor);
 // The inverse of EncodeTable, for any number of tables. Ignores types that do not match their
@@ -110,7 +116,15 @@ inline std::string TypesKey(std::string_view prefix) {
 inline bool IsTypesKey(std::string_view key) {
   return key.starts_with(kDescriptorPrefix) && key.ends_with(kTypesSuffix);
 }
-// The inverse of DescriptorKey and TypesKey. Requires: `key` starts with kDescriptorPrefix.
+inline std::string RulesKey(std::string_view prefix) {
+  return DescriptorKey(prefix).append(kRulesSuffix);
+}
+// Whether it is a key of types or of rules, which accompany a descriptor.
+inline bool IsDetailKey(std::string_view key) {
+  return IsTypesKey(key) || (key.starts_with(kDescriptorPrefix) && key.ends_with(kRulesSuffix));
+}
+// The inverse of DescriptorKey, TypesKey and RulesKey. Requires: `key` starts with
+// kDescriptorPrefix.
 std::string_view TableOfKey(std::string_view key);
 // The keys of the descriptors whose prefixes lie in `range`. The other descriptors of its rows are
 // those of the prefixes of `range.start`.

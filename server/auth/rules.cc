@@ -72,7 +72,7 @@ bool Rights::Allows(const Use& use) const {
 
 // The permission to read a row includes its descriptor. Changing a descriptor needs the permission
 // to write its whole prefix, whatever is granted on the descriptor's own key. The same holds for
-// the key of a table's types.
+// the keys of a table's types and rules.
 bool Rights::AllowsDescriptors(const Use& use) const {
   if (use.shape == Use::Shape::kKey) {
     std::string_view prefix = TableOfKey(use.start);
@@ -93,12 +93,12 @@ bool Rights::AllowsDescriptors(const Use& use) const {
   bool by_rows =
       IsGranted({use.right, Use::Shape::kRange, prefix_of(keys.start), prefix_of(keys.end)});
   if (use.right == Right::kRead) return IsGranted(use) || (by_rows && all.Contains(keys));
-  // A range that starts within the suffix of a types key has that key, but not the table's rows.
+  // A range that starts within the suffix of such a key has that key, but not the table's rows.
   std::string_view first = prefix_of(keys.start);
   for (size_t end = first.find('\0'); end != first.npos; end = first.find('\0', end + 1)) {
     std::string_view table = first.substr(0, end);
-    if (keys.Contains(TypesKey(table)) && !IsGranted({use.right, Use::Shape::kPrefix, table}))
-      return false;
+    const bool has_details = keys.Contains(TypesKey(table)) || keys.Contains(RulesKey(table));
+    if (has_details && !IsGranted({use.right, Use::Shape::kPrefix, table})) return false;
   }
   return by_rows && (all.Contains(keys) || IsGranted(use));
 }

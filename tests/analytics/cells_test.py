@@ -64,7 +64,36 @@ class Cells(unittest.TestCase):
         self.assertEqual(self.row("SELECT sum(qty), max(amount), max(day) FROM german"),
                          "1219,1234.50,2024-11-13")
         told = self.load("german", "id;day;amount;qty\n4;;;2.500\n", name="more")
-        self.assertIn('"qty" reads "2.500" at -:2 as a fraction', told)
+        self.assertIn('"qty" is converted: "2.500" is 2500', told)
+
+    def test_an_append_keeps_the_options_of_its_table(self):
+        first = ["--decimal-mark", ",", "--null", "-999", "--date-format", "%Y-%d-%m"]
+        more = "n\tt\td\n1.200\t-999\t2024-02-03\n"
+        for table, flags in (("kept", []), ("kept_in_steps", ["--no-atomic"])):
+            self.load(table, "n\tt\td\n0,5\t5\t2024-13-01\n", *first, *flags)
+            self.assertIn('first import: --null "-999" --decimal-mark ","',
+                          self.load(table, more, *flags, name="second"))
+            self.load(table, more, "--decimal-mark", ".", *flags, name="third")
+            self.load(table, more, *flags, name="fourth")
+            self.assertEqual(self.row(f"SELECT sum(n), avg(t)::int, max(d) FROM {table}"),
+                             "2401.700,5,2024-03-02")
+        self.assertNotIn("rules", self.cluster.ctl("table", "list"))
+
+    def test_the_options_of_a_table_end_and_return_with_its_rows(self):
+        def options():
+            return self.cluster.json("table", "show", "ruled")[0].get("import_options")
+        self.load("ruled", "a,b\n1,?\n", "--null", "?")
+        self.cluster.ctl("table", "infer", "ruled")
+        self.load("ruled", "a,c\n2,?\n", "--add-columns", name="wider")
+        self.assertEqual(options(), '--null "?"')
+        before = self.cluster.ctl("put", "mark", "").split()[-1]
+        self.cluster.ctl("sql", "--replace", "CREATE TABLE ruled AS SELECT 1 AS a, 2 AS b")
+        self.assertIsNone(options())
+        self.cluster.ctl("undo", "ruled/", "--to", before)
+        self.assertEqual(options(), '--null "?"')
+        self.load("ruled", "a,b,c\n1,?,?\n", "--key", "a", "--replace")
+        self.assertIsNone(options())
+        self.assertEqual(self.row("SELECT b FROM ruled"), "?")
 
     def test_an_ambiguous_date_is_not_guessed(self):
         self.assertIn("--date-format '%d/%m/%Y' or --date-format '%m/%d/%Y'",

@@ -9,6 +9,7 @@
 #include "client/lib/collection/collection_keys.h"
 #include "client/lib/connection/caller.h"
 #include "client/tools/tables/type_scan.h"
+#include "client/tools/types/cell_rules.h"
 #include "client/tools/types/declarations.h"
 #include "client/tools/types/table_names.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -61,6 +62,8 @@ std::string TableJson(const std::string& prefix, const TableDescriptor& table,
       "{\"name\": ", JsonText(tables::SqlNameOfPrefix(prefix)), ", ", JsonBytes("prefix", prefix),
       ", \"format\": ", JsonText(table.layout.format),
       csv ? ", \"delimiter\": " + JsonText(std::string(1, table.layout.delimiter)) : "",
+      table.rules.empty() ? ""
+                          : ", \"import_options\": " + JsonText(tables::DescribeRules(table.rules)),
       ", \"incomplete\": [", absl::StrJoin(pending, ", "), "], \"columns\": [",
       absl::StrJoin(columns, ", "), "]", view != nullptr ? ViewJson(*view) : "", "}");
 }
@@ -75,6 +78,8 @@ void PrintTable(const Context& context, const std::string& prefix, const TableDe
       {"name", Escape(tables::SqlNameOfPrefix(prefix))},
       {"prefix", Escape(prefix)},
       {"format", Escape(table.layout.format)}};
+  if (!table.rules.empty())
+    fields.emplace_back("import options", tables::DescribeRules(table.rules));
   for (const std::string& operation : table.pending)
     fields.emplace_back("incomplete", Escape(operation));
   if (view != nullptr) {

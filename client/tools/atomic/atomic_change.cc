@@ -16,7 +16,7 @@ std::vector<BulkRange> RangesOf(const AtomicChange& change) {
   std::vector<KeyRange> descriptors;
   for (const auto& [key, value] : change.descriptors) {
     if (change.range.Contains(key)) continue;
-    bool follows = !descriptors.empty() && key == TypesKey(TableOfKey(descriptors.back().start));
+    bool follows = !descriptors.empty() && TableOfKey(key) == TableOfKey(descriptors.back().start);
     if (!follows && descriptors.size() < kDescriptorRangesMax) descriptors.push_back({key, ""});
     descriptors.back().end = key + '\0';
   }

@@ -128,6 +128,18 @@ absl::Status Loader::Align(const NamedPath& source, Shape* shape) {
   return absl::OkStatus();
 }
 
+absl::Status Loader::BeginCells(const Shape& shape) {
+  auto stored = tables::DecodeRules(table_.rules());
+  if (!stored.ok()) return stored.status();
+  const tables::CellRules inherited = tables::InheritRules(*stored, &options_.cells);
+  if (!inherited.empty()) {
+    options_.note("using the options of the table's first import: " +
+                  tables::DescribeRules(tables::EncodeRules(inherited)));
+  }
+  cells_.emplace(options_.cells, LayoutOf(shape), table_.KnownTypes());
+  return absl::OkStatus();
+}
+
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (shape.kind != Shape::Kind::kTable && !options_.cells.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -151,9 +163,8 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   auto replaced = ReplacedBy(source.name, shape);
   if (!replaced.ok()) return replaced.status();
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
+  if (status.ok() && !cells_ && shape.kind == Shape::Kind::kTable) status = BeginCells(shape);
   if (!status.ok()) return status;
-  if (!cells_ && shape.kind == Shape::Kind::kTable)
-    cells_.emplace(options_.cells, LayoutOf(shape), table_.KnownTypes());
   begun_ = loading_ = true;
   if (change_ != nullptr && !*replaced && options_.key.empty())
     change_->edits().RequireEmpty(KeysOfFile(source.name, shape));

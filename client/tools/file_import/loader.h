@@ -39,7 +39,7 @@ class Loader {
         options_(std::move(options)),
         writer_(client),
         table_(client, options_.prefix, change != nullptr ? &change->edits() : nullptr,
-               options_.types) {}
+               options_.types, tables::EncodeRules(options_.cells)) {}
 
   absl::Status Load(const NamedPath& source, RecordFile* file);
   // Waits until all is stored.
@@ -64,6 +64,8 @@ class Loader {
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
+  // Sets cells_. The table's rules apply where the options are silent.
+  absl::Status BeginCells(const Shape& shape);
   // Gives `shape` the table's columns, and sets alignment_.
   absl::Status Align(const NamedPath& source, Shape* shape);
   absl::Status Prepare(const NamedPath& source, const Shape& shape);
@@ -82,7 +84,7 @@ class Loader {
 
   Client* const client_;
   ImportChange* const change_;
-  const LoadOptions options_;
+  LoadOptions options_;
   backup::BatchWriter writer_;
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;

@@ -151,7 +151,7 @@ class Reversion {
     auto descriptors = PlanDescriptors(std::max(parts.front().until(), parts.back().until()));
     if (!descriptors.ok()) return descriptors.status();
     result_.descriptors = static_cast<uint64_t>(std::ranges::count_if(
-        *descriptors, [](const auto& row) { return !IsTypesKey(row.first); }));
+        *descriptors, [](const auto& row) { return !IsDetailKey(row.first); }));
     if (!options_.dry_run && (may_differ || !descriptors->empty()))
       return Commit(parts, *descriptors);
     absl::Status fits = CheckPrefixesFit(parts, rows.single_puts());

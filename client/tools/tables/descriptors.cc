@@ -31,8 +31,8 @@ absl::Status ReadDescriptorKeys(Client* client, const std::vector<std::string>& 
   return absl::OkStatus();
 }
 
-// Adds the descriptors of the prefixes of `range.start`, and the types that lie outside the range's
-// descriptor keys.
+// Adds the descriptors of the prefixes of `range.start`, and the types and rules that lie outside
+// the range's descriptor keys.
 absl::Status ReadInherited(Client* client, const KeyRange& range, uint64_t at,
                            DescriptorRows* rows) {
   std::vector<std::string> keys;
@@ -44,8 +44,11 @@ absl::Status ReadInherited(Client* client, const KeyRange& range, uint64_t at,
   keys.clear();
   KeyRange scanned = DescriptorKeys(range);
   for (const auto& row : *rows) {
-    std::string key = TypesKey(TableOfKey(row.first));
-    if (key.size() <= kKeyBytesMax && !scanned.Contains(key)) keys.push_back(std::move(key));
+    if (IsDetailKey(row.first)) continue;
+    for (const std::string& key :
+         {RulesKey(TableOfKey(row.first)), TypesKey(TableOfKey(row.first))}) {
+      if (key.size() <= kKeyBytesMax && !scanned.Contains(key)) keys.push_back(key);
+    }
   }
   return ReadDescriptorKeys(client, keys, at, rows);
 }

@@ -113,6 +113,7 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
   if (joins ? !HasSameColumns(layout, present) : *keeps_rows && layout.format == "csv")
     return OtherLayoutError(layout, prefix_, present);
   TableLayout chosen = joins ? present : layout;
+  if (joins) rules_ = table->second.rules;
   bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());
   auto types = PlanTypes(marks ? prefix_ : table->first, chosen, *keeps_rows, replaced.has_value());
   absl::Status status = types.status();
@@ -155,7 +156,7 @@ absl::Status TableImport::Mark(const TableLayout& layout, const std::vector<Colu
     // Types that have changed since they were read cover the rows of a concurrent import.
     bool newer = now && now->layout == layout &&
                  (read == catalog_.end() || read->second.types != now->types);
-    if (!now || !keeps_rows) now = {layout, {}, newer ? now->types : types};
+    if (!now || !keeps_rows) now = {layout, {}, newer ? now->types : types, rules_};
     now->layout = layout;
     marked_before_ = !now->pending.insert(operation_).second;
     return now;

@@ -19,13 +19,14 @@ namespace kvd::tables {
 class TableImport {
  public:
   // With `edits`, changes are recorded there instead of being written. Both pointers outlive it.
-  // `declarations` come from ParseDeclarations.
+  // `declarations` come from ParseDeclarations. `rules` are stored if the import creates the table.
   TableImport(Client* client, std::string prefix, PendingEdits* edits = nullptr,
-              std::vector<ColumnType> declarations = {})
+              std::vector<ColumnType> declarations = {}, std::string rules = {})
       : client_(client),
         edits_(edits),
         prefix_(std::move(prefix)),
-        declarations_(std::move(declarations)) {}
+        declarations_(std::move(declarations)),
+        rules_(std::move(rules)) {}
 
   // Extends the table at the prefix, if there is one, by the `wanted` columns that it lacks, and
   // returns all columns. Names match in any case. Call it before the first file.
@@ -51,6 +52,8 @@ class TableImport {
   // The types that the declarations and the kept rows give to columns. Call it before the first
   // row.
   std::vector<ColumnType> KnownTypes() const;
+  // TableDescriptor::rules of the table. Requires: BeginFile has succeeded.
+  const std::string& rules() const { return rules_; }
   bool marked() const { return marked_; }
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const;
@@ -81,6 +84,7 @@ class TableImport {
   PendingEdits* const edits_;
   const std::string prefix_;
   std::vector<ColumnType> declarations_;
+  std::string rules_;
   std::optional<TableTypes> own_types_;  // of the table that has the prefix; nothing for text
   std::map<std::string, TableTypes> types_below_;
   TableLayout layout_;     // empty before the first file

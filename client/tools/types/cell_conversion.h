@@ -10,22 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "client/tools/types/local_forms.h"
+#include "client/tools/types/cell_rules.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::tables {
-
-struct CellRules {
-  std::vector<std::string> nulls;  // cells that mean NULL, beside the empty one
-  // Whether a quoted cell can be NULL. Unset: it can, and the user has not said so.
-  std::optional<bool> quoted_nulls;
-  std::optional<char> decimal_mark;
-  std::vector<TimeFormat> time_formats;
-
-  bool empty() const {
-    return nulls.empty() && !quoted_nulls && !decimal_mark && time_formats.empty();
-  }
-};
 
 class CellConversion {
  public:

@@ -36,10 +36,10 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
  private:
   // The last descriptor up to `key` either is the inherited one, or shares it with `key`.
   void ReadInherited(const std::string& key) {
-    if (IsTypesKey(key)) return ReadInherited(key.substr(0, key.size() - 1));
+    if (IsDetailKey(key)) return ReadInherited(key.substr(0, key.size() - 1));
     if (rows_.contains(key)) return ReadRange();
     Scan({DescriptorKey(""), key + '\0'}, /*last_only=*/true, [this, key] {
-      if (last_key_.empty() || (key.starts_with(last_key_) && !IsTypesKey(last_key_)))
+      if (last_key_.empty() || (key.starts_with(last_key_) && !IsDetailKey(last_key_)))
         return ReadRange();
       auto common = std::mismatch(key.begin(), key.end(), last_key_.begin(), last_key_.end());
       ReadInherited({key.begin(), common.first});

@@ -31,6 +31,11 @@ export const DESCRIPTORS = ".kvd/tables/";
 /** Ends the key that follows a descriptor and holds the types of its columns. */
 export const TYPES_SUFFIX = "\0types";
 
+/** Whether the key holds a descriptor, and not the types or the import rules of one. */
+export function isDescriptor(key: Bytes): boolean {
+  return !key.endsWith(TYPES_SUFFIX) && !key.endsWith("\0rules");
+}
+
 export function range(start: Bytes, end: Bytes): v1.KeyRange {
   return { start: btoa(start), end: btoa(end) };
 }
@@ -103,7 +108,7 @@ async function readDescriptors(
       version ? [{ key: keys[index] ?? "", value: atob(version.value) }] : [],
     ),
     ...rows,
-  ].filter(({ key }) => !key.endsWith(TYPES_SUFFIX));
+  ].filter(({ key }) => isDescriptor(key));
 }
 
 /** The layout of the page's rows, if they all belong to one table. */

@@ -1,7 +1,7 @@
 // Lists the tables and their columns.
 import { csvParseRows } from "d3-dsv";
 import { type Bytes, prefixEnd, toText } from "../text/bytes";
-import { DESCRIPTORS, TYPES_SUFFIX, range, scanPage } from "./keys";
+import { DESCRIPTORS, TYPES_SUFFIX, isDescriptor, range, scanPage } from "./keys";
 
 export interface TableInfo {
   prefix: Bytes;
@@ -35,7 +35,7 @@ export async function listTables(
   );
   const values = new Map(page.rows.map(({ key, value }) => [key, value]));
   const tables = page.rows
-    .filter(({ key }) => !key.endsWith(TYPES_SUFFIX))
+    .filter(({ key }) => isDescriptor(key))
     .map(({ key, value }) => ({
       prefix: key.slice(DESCRIPTORS.length),
       columns: columnsOf(value, values.get(key + TYPES_SUFFIX)),

@@ -1,0 +1,72 @@
+#include "client/tools/types/cell_rules.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/csv.h"
+
+namespace kvd::tables {
+namespace {
+
+// False if the option or its value is not valid.
+bool SetRule(const std::string& option, const std::string& value, CellRules* rules) {
+  if (option == "--null") {
+    rules->nulls.push_back(value);
+  } else if (option == "--quoted-nulls" && (value == "yes" || value == "no")) {
+    rules->quoted_nulls = value == "yes";
+  } else if (option == "--decimal-mark" && (value == "," || value == ".")) {
+    rules->decimal_mark = value[0];
+  } else if (auto format = TimeFormat::Parse(value); option == "--date-format" && format.ok()) {
+    rules->time_formats.push_back(*std::move(format));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string EncodeRules(const CellRules& rules) {
+  std::vector<std::string> row;
+  for (const std::string& text : rules.nulls) row.insert(row.end(), {"--null", text});
+  if (rules.quoted_nulls)
+    row.insert(row.end(), {"--quoted-nulls", *rules.quoted_nulls ? "yes" : "no"});
+  if (rules.decimal_mark)
+    row.insert(row.end(), {"--decimal-mark", std::string(1, *rules.decimal_mark)});
+  for (const TimeFormat& format : rules.time_formats)
+    row.insert(row.end(), {"--date-format", format.text()});
+  return JoinCsv(row);
+}
+
+absl::StatusOr<CellRules> DecodeRules(std::string_view encoded) {
+  CellRules rules;
+  if (encoded.empty()) return rules;
+  const auto row = SplitCsv(encoded);
+  bool valid = row && row->size() % 2 == 0;
+  for (size_t at = 0; valid && at < row->size(); at += 2)
+    valid = SetRule((*row)[at], (*row)[at + 1], &rules);
+  if (valid) return rules;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this version cannot read the table's import options ", Printable(encoded, 200)));
+}
+
+std::string DescribeRules(std::string_view encoded) {
+  const std::vector<std::string> row = SplitCsv(encoded).value_or(std::vector<std::string>());
+  std::string flags;
+  for (size_t at = 0; at + 1 < row.size(); at += 2)
+    absl::StrAppend(&flags, at == 0 ? "" : " ", row[at], " ", Printable(row[at + 1]));
+  return flags;
+}
+
+CellRules InheritRules(const CellRules& table, CellRules* rules) {
+  CellRules inherited;
+  if (rules->nulls.empty()) inherited.nulls = rules->nulls = table.nulls;
+  if (!rules->quoted_nulls) inherited.quoted_nulls = rules->quoted_nulls = table.quoted_nulls;
+  if (!rules->decimal_mark) inherited.decimal_mark = rules->decimal_mark = table.decimal_mark;
+  if (rules->time_formats.empty())
+    inherited.time_formats = rules->time_formats = table.time_formats;
+  return inherited;
+}
+
+}  // namespace kvd::tables
