@@ -274,10 +274,10 @@ TEST_F(AttemptsTest, AStoreThatIsGoneIsNamedAfterSomeSeconds) {
 TEST_F(AttemptsTest, AStoreThatIsGoneIsNotWaitedForOnceForEachPart) {
   Assignment map = Mapped(0);
   Assignment reduce = ReduceOf(map, 8);
-  reduce.sources.resize(40, reduce.sources[0]);
+  reduce.sources.resize(60, reduce.sources[0]);
   EXPECT_EQ(stores_.RunOn(1, reduce).outcome, Outcome::kFetchFailed);
-  // Some for the first part, and those of its neighbours.
-  EXPECT_LT(stores_.cluster.pieces, 30);
+  // About 15 for the first part, and one for each of the 16 parts that are prefetched.
+  EXPECT_LT(stores_.cluster.pieces, 42);
 }
 
 TEST_F(AttemptsTest, PiecesThatFailAreAskedForAgain) {
