@@ -67,8 +67,9 @@ absl::Status PairSorter::Spill() {
   absl::Status status = DrainMemory([&sink](PairStream* in) { return CopyPairs(in, &sink); });
   if (!status.ok()) return status;
   auto run = (*writer)->Finish();
-  if (run.ok()) runs_.push_back(*std::move(run));
-  return run.status();
+  if (!run.ok()) return run.status();
+  runs_.push_back(*std::move(run));
+  return absl::OkStatus();
 }
 
 absl::Status PairSorter::Drain(const Read& read) {

@@ -104,7 +104,7 @@ TEST(Number, DecodingRestoresTheValue) {
     std::string text = random() % 2 == 0 ? "-" : "";
     for (size_t n = 1 + random() % 45; n > 0; --n) absl::StrAppend(&text, random() % 10);
     const int spread = i % 10 == 0 ? 300 : 15;
-    absl::StrAppend(&text, "e", static_cast<int>(random() % (2 * spread)) - spread);
+    absl::StrAppend(&text, "e", static_cast<int>(random() % (uint64_t{2} * spread)) - spread);
     const std::string bytes = Encoded(text);
     std::string_view rest = bytes;
     std::optional<OwnedNumeric> back = DecodeNumber(&rest);

@@ -125,6 +125,7 @@ TEST_F(QueryOperators, EitherSideOfAJoinSpills) {
   space_.memory_bytes = 8 << 20;
   for (bool right : {false, true}) {
     std::vector<std::string> values;
+    values.reserve(kRows + 1);
     for (int i = 0; i < kRows; ++i) values.push_back(absl::StrCat(right ? "R" : "L", i, padding));
     values.emplace_back(right ? "L" : "R");
     auto pairs = Reduce("join-pairs", {{"separator", ""}}, values);
