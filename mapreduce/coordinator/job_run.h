@@ -54,7 +54,6 @@ struct JobRun {
   TaskRange waiting_stage;
   bool stale = true;  // there may be more than `waiting` says
   MonotonicTime refill_at = kLongAgo;
-  MonotonicTime local_start = kLongAgo;  // when a store last got a task whose input it has
 
   uint32_t running = 0;  // attempts, ended ones aside
   SlotUsage usage;

@@ -163,15 +163,8 @@ std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, Store
     if (waits.waits_since == kLongAgo) waits.waits_since = leader_.now;
     if (!far && leader_.now >= waits.waits_since + leader_.options.locality_wait) far = task;
   }
-  if (std::optional<TaskId> task = local.Choose()) {
-    run.local_start = leader_.now;
-    return task;
-  }
-  // A remote read costs several times as much, also on the store that serves it. It does not pay if
-  // the holders are about to start the remaining tasks.
-  const bool holders_are_close = leader_.now < run.local_start + leader_.options.locality_wait &&
-                                 run.waiting.size() <= 2 * size_t{run.running};
-  return holders_are_close ? std::nullopt : far;
+  const std::optional<TaskId> near = local.Choose();
+  return near ? near : far;
 }
 
 // When most tasks of a stage are done, a task at under half the median pace gets a second attempt

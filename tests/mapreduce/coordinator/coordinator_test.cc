@@ -180,20 +180,6 @@ TEST_F(CoordinatorTest, AStoreTakesLocalTasksFromTheLongestBacklog) {
   EXPECT_EQ(tasks, (std::vector<uint32_t>{2, 3, 0}));
 }
 
-TEST_F(CoordinatorTest, TheLastTasksAreLeftToStoresThatKeepStartingThem) {
-  port_.maps = 3;
-  port_.holders = [](const Slice&) { return std::vector{StoreId(1)}; };
-  Lead();
-  Submit();
-  Pass(seconds(1));
-  EXPECT_TRUE(Ask(2, 1).start.empty());
-  Pass(seconds(1));
-  ASSERT_EQ(Ask(1, 1).start.size(), 1u);
-  EXPECT_TRUE(Ask(2, 1).start.empty());
-  Pass(seconds(1));
-  EXPECT_EQ(Ask(2, 1).start.size(), 1u);
-}
-
 TEST_F(CoordinatorTest, ANewLeaderWaitsForALeaseAndAdoptsWhatRuns) {
   Lead();
   Submit();
