@@ -75,9 +75,9 @@ def parse_csv(text):
 
 class Postgres(contextlib.ExitStack):
     """A temporary instance that listens only on a Unix socket."""
-    TYPES = {16: "boolean", 20: "bigint", 23: "bigint", 25: "text", 701: "double precision",
-             1043: "text", 1082: "date", 1114: "timestamp", 1184: "timestamptz", 1186: "interval",
-             1700: "numeric", 3802: "jsonb"}
+    TYPES = {16: "boolean", 20: "bigint", 21: "bigint", 23: "bigint", 25: "text",
+             701: "double precision", 1043: "text", 1082: "date", 1114: "timestamp",
+             1184: "timestamptz", 1186: "interval", 1700: "numeric", 3802: "jsonb"}
 
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
