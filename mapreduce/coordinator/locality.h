@@ -23,8 +23,8 @@ class LocalTasks {
     return true;
   }
 
-  // The first task of the holders that have the most tasks for each of them. In key order, the last
-  // tasks of a stage would all have the same holders, and the other stores would be idle.
+  // Returns the first task of the replica set with the most waiting tasks per replica. In key
+  // order, the last tasks of a stage would have the same replicas, and other stores would be idle.
   std::optional<TaskId> Choose() const {
     auto is_shorter = [](const auto& a, const auto& b) {
       return a.second.tasks * b.first.size() < b.second.tasks * a.first.size();

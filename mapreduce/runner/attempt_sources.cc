@@ -9,7 +9,7 @@
 namespace kvd::jobs {
 namespace {
 
-// The start of one part also requests the starts of so many further parts.
+// The number of further parts whose first piece is prefetched when a part is opened.
 constexpr size_t kPartsAhead = 16;
 constexpr uint64_t kPieceBytesMin = 64 << 10;
 constexpr uint64_t kPieceBytesMax = 1 << 20;

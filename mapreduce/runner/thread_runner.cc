@@ -25,7 +25,7 @@
 namespace kvd::jobs {
 namespace {
 
-// They mostly wait for other stores, so their number does not depend on the cores.
+// Helper threads mostly wait for other stores, so their number does not depend on the cores.
 constexpr size_t kHelperThreads = 16;
 constexpr uint32_t kThreadsMax = 64;
 constexpr std::string_view kDryRunPrefix = "dry-run-";

@@ -64,7 +64,7 @@ class Loader {
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
-  // Sets cells_. The table's rules apply where the options are silent.
+  // Sets cells_. Options that the import does not set are taken from the table's rules.
   absl::Status BeginCells(const Shape& shape);
   // Gives `shape` the table's columns, and sets alignment_.
   absl::Status Align(const NamedPath& source, Shape* shape);

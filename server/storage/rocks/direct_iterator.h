@@ -1,9 +1,9 @@
 // Reads a snapshot forwards by merging its sorted files itself: RocksDB's iterator, which Debian
 // builds with assertions, takes several times as long for a short row.
 //
-// It gives exactly the rows that RocksDB gives. Whenever it meets something that it does not
-// handle, it goes on with RocksDB's iterator from the same place: a row below a range tombstone,
-// an unknown format, a failed read, a wrong checksum. So RocksDB alone reports damage.
+// It returns exactly the rows that RocksDB returns. It continues from the same key with RocksDB's
+// iterator at a row below a range tombstone, an unknown format, a failed read or a wrong checksum.
+// Only RocksDB therefore reports corruption.
 #pragma once
 
 #include <rocksdb/db.h>
