@@ -76,6 +76,7 @@ const Layer* LayerMaintenance::TombstoneToExpand(const storage::LayerSet& layers
 absl::Status LayerMaintenance::Complete(const storage::LayerId& id, const KeyRange& range,
                                         storage::WriteBatch& batch) {
   replica_.engine->Shrink(id, range, batch);
+  replica_.NoteResized(range);
   // A layer may have contained deletes.
   replica_.sweeper.NoteDeath(id.at);
   absl::Status written = replica_.engine->Write(batch);

@@ -1,5 +1,6 @@
 """An import takes effect at one timestamp, or not at all."""
 import os
+import random
 import re
 import signal
 import subprocess
@@ -92,6 +93,14 @@ class AtomicImport(unittest.TestCase):
         self.assertIn("1 records repeat a key: 2 keys are stored", told)
         self.assertIn("to undo this", told)
         self.assertEqual(self.ctl("get", "p"), "3")
+
+    def test_a_shard_is_split_when_an_import_makes_it_too_large(self):
+        with Cluster(1) as cluster:
+            cluster.ctl("setting", "set", "shard-size-max-mb", 1)
+            rows = "".join(random.Random(n).randbytes(1000).hex() + "\n" for n in range(2000))
+            cluster.ctl("import", "-", "--prefix", "text/", "--format", "text", text=rows)
+            until(lambda: len(cluster.json("shard", "list")[0]["shards"]) > 2)
+            self.assertEqual(cluster.ctl("scan", "text/", "--count"), "2000\n")
 
     def assert_spreads(self, cluster, *words, **options):
         cluster.ctl("setting", "set", "auto-merge", 0)

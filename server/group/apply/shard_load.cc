@@ -12,6 +12,8 @@ constexpr uint32_t kRipeRolls = 3;
 constexpr double kKept = 0.8;  // of the rate before, each second
 constexpr uint64_t kWrittenMin = 1 << 20;
 constexpr Duration kMeasuredFor = std::chrono::seconds(60);
+// Compactions and garbage collection also change the size of a shard without writes.
+constexpr Duration kIdleMeasuredFor = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -58,15 +60,20 @@ void ShardLoad::NoteBytes(ShardId shard, uint64_t bytes, MonotonicTime now) {
   Entry& entry = shards_[shard];
   entry.bytes = bytes;
   entry.written = 0;
+  entry.resized = false;
   entry.measured_at = now;
+}
+
+void ShardLoad::NoteResized(ShardId shard) {
+  if (auto it = shards_.find(shard); it != shards_.end()) it->second.resized = true;
 }
 
 bool ShardLoad::NeedsMeasuring(ShardId shard, MonotonicTime now) const {
   auto it = shards_.find(shard);
   if (it == shards_.end() || it->second.measured_at == kLongAgo) return true;
   const Entry& entry = it->second;
-  return entry.written > std::max(kWrittenMin, entry.bytes / 8) ||
-         (entry.written > 0 && now - entry.measured_at > kMeasuredFor);
+  return entry.resized || entry.written > std::max(kWrittenMin, entry.bytes / 8) ||
+         now - entry.measured_at > (entry.written > 0 ? kMeasuredFor : kIdleMeasuredFor);
 }
 
 bool ShardLoad::Ripe(ShardId shard) const {

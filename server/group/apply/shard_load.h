@@ -53,7 +53,9 @@ class ShardLoad {
 
   // The shard's size, as measured now.
   void NoteBytes(ShardId shard, uint64_t bytes, MonotonicTime now);
-  // Whether its size is not known, or is another by now.
+  // The size has changed by an unknown amount. Stats keeps the old size until the next measurement.
+  void NoteResized(ShardId shard);
+  // Whether the size is unknown or may be outdated.
   bool NeedsMeasuring(ShardId shard, MonotonicTime now) const;
   // It is another shard by now, or gone: of what it was nothing holds any more.
   void Forget(ShardId shard) { shards_.erase(shard); }
@@ -73,6 +75,7 @@ class ShardLoad {
     uint32_t rolls = 0;
     uint64_t bytes = 0;
     uint64_t written = 0;  // bytes since it was measured
+    bool resized = false;
     MonotonicTime measured_at = kLongAgo;
     std::vector<std::string> samples;  // of the last seconds
     size_t next_sample = 0;

@@ -38,6 +38,7 @@ void PublishLayers(ReplicaState& replica, const OutputRecord& record, const Entr
       replica.row_cache.empty_ranges().Add(range, record.at);
   }
   replica.quota_guard.NotePublished(record);
+  for (const KeyRange& range : record.ranges) replica.NoteResized(range);
   // The new versions are in neither list of recent writes: watches and moves read the engine.
   replica.recent.changes().Skip(record.at);
   replica.recent.Skip(record.range, record.at);

@@ -52,6 +52,15 @@ void ReplicaState::NoteExport(ShardId id) {
   leaves ? recent.Watch(*shard, meta.clock) : recent.Forget(id);
 }
 
+void ReplicaState::NoteResized(const KeyRange& range) {
+  const ShardTable::Map& shards = meta.shards.shards();
+  auto it = shards.upper_bound(range.start);
+  if (it != shards.begin()) --it;
+  for (; it != shards.end() && (range.end.empty() || it->first < range.end); ++it) {
+    if (it->second.range.Overlaps(range)) load.NoteResized(it->second.id);
+  }
+}
+
 void ReplicaState::UpdateMeteredRanges() {
   bool meters = leads && !usage.accounts().empty();
   usage.SetServed(meters ? meta.shards.ServedParts({"", OwnKeysStart()}) : std::vector<KeyRange>());

@@ -62,6 +62,8 @@ struct ReplicaState {
   void SetHidden(const TimeInterval& interval, storage::WriteBatch& batch);
   // Starts or stops recording the writes to a shard, depending on whether it is moving away.
   void NoteExport(ShardId id);
+  // Has the shards of a range measured again, after a change that did not write single keys.
+  void NoteResized(const KeyRange& range);
 
   // Call when the shards, the role or the quotas have changed.
   void UpdateMeteredRanges();

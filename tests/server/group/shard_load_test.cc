@@ -47,6 +47,17 @@ TEST(ShardLoad, ASizeCountsWhatWasWrittenSince) {
   EXPECT_FALSE(load.Stats(kShard).measured);
 }
 
+TEST(ShardLoad, ASizeBecomesOutdatedWithoutWrites) {
+  ShardLoad load(1);
+  load.NoteBytes(kShard, 100, At(1));
+  load.NoteResized(kShard);
+  EXPECT_TRUE(load.NeedsMeasuring(kShard, At(1)));
+  EXPECT_EQ(load.Stats(kShard).bytes, 100u);
+  load.NoteBytes(kShard, 200, At(2));
+  EXPECT_FALSE(load.NeedsMeasuring(kShard, At(300)));
+  EXPECT_TRUE(load.NeedsMeasuring(kShard, At(303)));
+}
+
 TEST(ShardLoad, SplitsWhereTheLoadHalves) {
   std::vector<std::string> even;
   for (int i = 0; i < 100; ++i) even.push_back(KeyOf(i));
