@@ -30,7 +30,8 @@ std::vector<uint8_t> ClassesOf(const State& state, const View& view) {
 }
 
 Placement::Placement(const State& state, const View& view)
-    : asked_(VotersFor(state.settings()[Setting::kReplicas], SIZE_MAX)),
+    : state_(state),
+      asked_(VotersFor(state.settings()[Setting::kReplicas], SIZE_MAX)),
       load_(view.load),
       copies_max_(state.settings()[Setting::kReplicaChangesAtOnce]) {
   std::vector<uint8_t> classes = ClassesOf(state, view);
@@ -134,6 +135,20 @@ StoreId Placement::Worst(const std::vector<StoreId>& stores) const {
   });
 }
 
+void Placement::KeepLeastShared(const std::vector<StoreId>& stores,
+                                std::vector<StoreId>* candidates) const {
+  absl::flat_hash_map<StoreId, size_t> shared;
+  for (StoreId store : stores) {
+    for (GroupId group : state_.group_table().On(store)) {
+      if (group == kControllerGroup) continue;
+      for (const Replica& replica : state_.FindGroup(group)->replicas) ++shared[replica.store];
+    }
+  }
+  size_t least = SIZE_MAX;
+  for (StoreId candidate : *candidates) least = std::min(least, shared[candidate]);
+  std::erase_if(*candidates, [&](StoreId candidate) { return shared[candidate] > least; });
+}
+
 std::vector<StoreId> Placement::PlaceGroup(size_t replicas, uint64_t seed) {
   constexpr size_t kCandidatesMax = 32;
   Random random(seed);
@@ -149,6 +164,7 @@ std::vector<StoreId> Placement::PlaceGroup(size_t replicas, uint64_t seed) {
            it != order.end() && it->first == fullness && equal.size() < kCandidatesMax; ++it) {
         if (std::ranges::count(stores, it->second) == 0) equal.push_back(it->second);
       }
+      KeepLeastShared(stores, &equal);
       best = equal[random.Below(equal.size())];
     }
     stores.push_back(best);

@@ -29,6 +29,7 @@ std::vector<uint8_t> ClassesOf(const State& state, const View& view);
 
 class Placement {
  public:
+  // `state` outlives it.
   Placement(const State& state, const View& view);
 
   // Serves, answers, and has room on its disk: it may get replicas.
@@ -58,9 +59,10 @@ class Placement {
   // there is another one; in the zone with fewest of them, then not saturated, then with
   // fewest replicas for its cores. Nothing if there is none. Takes time by the number of zones.
   std::optional<StoreId> Best(const std::vector<StoreId>& stores) const;
-  // Chooses and counts the stores of a new group. Among equally good stores, `seed` decides: a
-  // store then shares its groups with many others, and all of them send copies when it is lost.
-  // Requires: `replicas` stores are usable.
+  // Chooses and counts the stores of a new group. Of equally good stores, it prefers those that
+  // share the fewest groups with its other stores, and then `seed` decides. A store then shares its
+  // groups with many others, and all of them send copies when it is lost. Requires: `replicas`
+  // stores are usable.
   std::vector<StoreId> PlaceGroup(size_t replicas, uint64_t seed);
   // Of the stores that a group is on the one that it can best do without: one that is silent, else
   // slow, else in the zone with most of them, else the fullest. Requires: there is one.
@@ -103,7 +105,10 @@ class Placement {
   void Count(StoreId store, int more);
   // Stores that name no zone share none.
   size_t InZone(Zone zone, const std::vector<StoreId>& stores) const;
+  // Keeps the candidates that share the fewest data groups with `stores`.
+  void KeepLeastShared(const std::vector<StoreId>& stores, std::vector<StoreId>* candidates) const;
 
+  const State& state_;
   absl::flat_hash_map<StoreId, Place> places_;
   std::map<Alike, Order> orders_;
   std::set<StoreId> saturated_;

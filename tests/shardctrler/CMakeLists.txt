@@ -1,6 +1,6 @@
 kvd_test_program(shardctrler_tests OPTIMISED)
 kvd_test(shardctrler_test
-  SRCS balance_test.cc command_test.cc dwelling_test.cc full_store_test.cc keyspaces_test.cc leaders_test.cc load_test.cc machine_test.cc operator_guard_test.cc operators_test.cc planner_test.cc recovery_test.cc restart_test.cc restraint_test.cc scheduler_test.cc
+  SRCS balance_test.cc command_test.cc dwelling_test.cc full_store_test.cc keyspaces_test.cc leaders_test.cc load_test.cc machine_test.cc operator_guard_test.cc operators_test.cc placement_test.cc planner_test.cc recovery_test.cc restart_test.cc restraint_test.cc scheduler_test.cc
   DEPS kvd_shardctrler_driver kvd_tests_sim_memory)
 kvd_test(shardctrler_driver_test
   SRCS driver_test.cc operation_world.cc
