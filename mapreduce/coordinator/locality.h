@@ -7,41 +7,58 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "mapreduce/coordinator/state/types.h"
 
 namespace kvd::jobs {
 
-class LocalTasks {
+class Backlogs {
  public:
-  explicit LocalTasks(StoreId store) : store_(store) {}
+  explicit Backlogs(StoreId store) : store_(store) {}
 
-  // `holders` have a replica of the task's input. Returns whether the store is one of them.
-  bool Add(const TaskId& task, std::vector<StoreId> holders) {
-    if (std::find(holders.begin(), holders.end(), store_) == holders.end()) return false;
+  // `holders` have a replica of the task's input. An overdue task has waited for them long enough.
+  void Add(const TaskId& task, std::vector<StoreId> holders, bool overdue) {
     std::sort(holders.begin(), holders.end());
-    ++backlogs_.try_emplace(std::move(holders), Backlog{task}).first->second.tasks;
-    return true;
+    const bool local = std::binary_search(holders.begin(), holders.end(), store_);
+    Backlog& backlog =
+        (local ? local_ : remote_).try_emplace(std::move(holders), Backlog{task}).first->second;
+    ++backlog.tasks;
+    backlog.overdue = backlog.overdue || overdue;
   }
 
-  // Returns the first task of the replica set with the most waiting tasks per replica. In key
-  // order, the last tasks of a stage would have the same replicas, and other stores would be idle.
-  std::optional<TaskId> Choose() const {
-    auto is_shorter = [](const auto& a, const auto& b) {
-      return a.second.tasks * b.first.size() < b.second.tasks * a.first.size();
-    };
-    auto longest = std::max_element(backlogs_.begin(), backlogs_.end(), is_shorter);
-    if (longest == backlogs_.end()) return std::nullopt;
-    return longest->second.first;
+  // Prefers a task with local input. Other tasks are left to their holders until they are overdue,
+  // if the holders have a slot for each of them.
+  std::optional<TaskId> Choose(absl::FunctionRef<uint32_t(StoreId)> slots_of) && {
+    std::erase_if(remote_, [slots_of](const auto& item) {
+      size_t slots = 0;
+      for (StoreId holder : item.first) slots += slots_of(holder);
+      return !item.second.overdue && item.second.tasks <= slots;
+    });
+    return FirstOfLongest(local_.empty() ? remote_ : local_);
   }
 
  private:
   struct Backlog {
     TaskId first;
     size_t tasks = 0;
+    bool overdue = false;
   };
+  using ByHolders = std::map<std::vector<StoreId>, Backlog>;
+
+  // The longest backlog has the most tasks for each holder. In key order, the last tasks of a stage
+  // would have the same holders, and other stores would be idle.
+  static std::optional<TaskId> FirstOfLongest(const ByHolders& backlogs) {
+    auto is_shorter = [](const auto& a, const auto& b) {
+      return a.second.tasks * b.first.size() < b.second.tasks * a.first.size();
+    };
+    auto longest = std::max_element(backlogs.begin(), backlogs.end(), is_shorter);
+    if (longest == backlogs.end()) return std::nullopt;
+    return longest->second.first;
+  }
 
   const StoreId store_;
-  std::map<std::vector<StoreId>, Backlog> backlogs_;  // by sorted holders, which include the store
+  ByHolders local_;
+  ByHolders remote_;
 };
 
 }  // namespace kvd::jobs

@@ -51,7 +51,7 @@ bool TaskAssigner::AssignOne(const Poll& poll, PollAnswer* answer) {
     if (backup && full) break;
     for (const auto& [id, preempts] : offers) {
       const Entry& entry = *leader_.state->Find(id);
-      auto task = backup ? NextBackup(id, entry, poll.store) : NextTask(id, entry, poll.store);
+      auto task = backup ? NextBackup(id, entry, poll.store) : NextTask(id, entry, poll);
       if (!task) continue;
       if (preempts) Preempt(*preempts, answer);
       answer->start.push_back(Begin(id, entry, *task, poll.store, backup));
@@ -142,11 +142,10 @@ void TaskAssigner::FillWaiting(JobId id, const Entry& entry, JobRun* run) {
   }
 }
 
-std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, StoreId store) {
+std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, const Poll& poll) {
   JobRun& run = attempts_->MutableRun(id);
   FillWaiting(id, entry, &run);
-  LocalTasks local(store);
-  std::optional<TaskId> far;
+  Backlogs backlogs(poll.store);
   size_t looked = 0;
   for (auto it = run.waiting.begin(); it != run.waiting.end() && looked < kNearLookMax;) {
     TaskId task{run.waiting_stage.phase, *it};
@@ -156,15 +155,15 @@ std::optional<TaskId> TaskAssigner::NextTask(JobId id, const Entry& entry, Store
     }
     ++it;
     ++looked;
-    if (!MayRunHere(id, entry, task, store)) continue;
+    if (!MayRunHere(id, entry, task, poll.store)) continue;
     if (task.phase == Phase::kReduce) return task;
-    if (local.Add(task, leader_.port->Holders(entry.Find(task)->slice))) continue;
     TaskRun& waits = run.tasks[task];
     if (waits.waits_since == kLongAgo) waits.waits_since = leader_.now;
-    if (!far && leader_.now >= waits.waits_since + leader_.options.locality_wait) far = task;
+    backlogs.Add(task, leader_.port->Holders(entry.Find(task)->slice),
+                 leader_.now >= waits.waits_since + leader_.options.locality_wait);
   }
-  const std::optional<TaskId> near = local.Choose();
-  return near ? near : far;
+  return std::move(backlogs).Choose(
+      [&](StoreId holder) { return workers_->SlotsOf(holder).value_or(poll.slots); });
 }
 
 // When most tasks of a stage are done, a task at under half the median pace gets a second attempt

@@ -27,7 +27,7 @@ class TaskAssigner {
   // False if the store gets no further attempt.
   bool AssignOne(const Poll& poll, PollAnswer* answer);
   void Preempt(const AttemptId& id, PollAnswer* answer);
-  std::optional<TaskId> NextTask(JobId id, const Entry& entry, StoreId store);
+  std::optional<TaskId> NextTask(JobId id, const Entry& entry, const Poll& poll);
   std::optional<TaskId> NextBackup(JobId id, const Entry& entry, StoreId store);
   void FillWaiting(JobId id, const Entry& entry, JobRun* run);
   bool IsWaiting(JobId id, const Entry& entry, const TaskId& task) const;

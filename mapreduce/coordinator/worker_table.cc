@@ -15,9 +15,15 @@ WorkerTable::Worker* WorkerTable::Hear(const Poll& poll) {
   if (poll.number <= worker.number) return nullptr;
   worker.number = poll.number;
   worker.heard = leader_.now;
+  worker.slots = poll.slots;
   // If the store crashed, this poll says so.
   silenced_.erase(poll.store);
   return &worker;
+}
+
+std::optional<uint32_t> WorkerTable::SlotsOf(StoreId store) const {
+  auto worker = workers_.find(store);
+  return worker == workers_.end() ? std::nullopt : std::optional(worker->second.slots);
 }
 
 void WorkerTable::Tick() {

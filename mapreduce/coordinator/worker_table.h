@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@ class WorkerTable {
     uint64_t number = 0;
     MonotonicTime heard = kLongAgo;
     bool told_files = false;
+    uint32_t slots = 0;
   };
 
   WorkerTable(const LeaderContext& leader, AttemptTable* attempts)
@@ -28,6 +30,8 @@ class WorkerTable {
   // Removes the attempts of stores that were silent for a lease, so that other stores run them.
   void Tick();
 
+  // The slots in the store's last poll, if it has polled this leader.
+  std::optional<uint32_t> SlotsOf(StoreId store) const;
   bool IsSilent(StoreId store, Duration silence) const;
   // Whether the predicate holds for all stores that have polled within a lease.
   template <class Predicate>

@@ -17,4 +17,5 @@ add_test(NAME backup_after_crash_seed COMMAND jobs_soak --seeds 1 --first 200000
 kvd_label_test(backup_after_crash_seed jobs_soak "")
 set_tests_properties(jobs_seeds standing_seeds query_seeds PROPERTIES TIMEOUT 240)
 kvd_label_test(jobs_seeds jobs_soak "")
-kvd_test(jobs_test SRCS coordinator_test.cc machine_test.cc stages_test.cc DEPS kvd_mapreduce_coordinator kvd_tests_sim_memory kvd_server_storage_records)
+kvd_test(jobs_test SRCS agent_test.cc coordinator_test.cc locality_test.cc machine_test.cc stages_test.cc
+  DEPS kvd_mapreduce_coordinator kvd_tests_sim_memory kvd_server_storage_records)
