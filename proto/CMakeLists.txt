@@ -4,7 +4,7 @@ file(MAKE_DIRECTORY ${GEN})
 set(MESSAGES kvd/v1/common kvd/v1/kv kvd/v1/cluster kvd/v1/routing kvd/v1/controller kvd/v1/jobs kvd/internal/v1/raft kvd/internal/v1/store
     kvd/v1/access kvd/v1/monitor kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/backup kvd/internal/v1/rules
     kvd/v1/backups kvd/internal/v1/backup_tasks kvd/internal/v1/history kvd/internal/v1/quota kvd/internal/v1/restore
-    kvd/v1/standby kvd/internal/v1/replication kvd/internal/v1/standby_control
+    kvd/v1/standby kvd/internal/v1/replication kvd/internal/v1/standby_control kvd/internal/v1/job_store
     grpc/health/v1/health grpc/reflection/v1alpha/reflection)
 # These messages are rare: Protobuf parses and writes them by reflection, and generates less than half of the code.
 set(RARE kvd/v1/cluster kvd/v1/controller kvd/v1/access kvd/v1/bulk kvd/internal/v1/bulk_store kvd/internal/v1/rules
@@ -34,7 +34,8 @@ endforeach()
 list(REMOVE_ITEM GRPC_SRCS ${GEN}/kvd/v1/common.grpc.pb.cc ${GEN}/kvd/v1/routing.grpc.pb.cc
   ${GEN}/kvd/internal/v1/rules.grpc.pb.cc ${GEN}/kvd/internal/v1/backup.grpc.pb.cc ${GEN}/kvd/internal/v1/bulk_store.grpc.pb.cc
   ${GEN}/kvd/internal/v1/history.grpc.pb.cc ${GEN}/kvd/internal/v1/quota.grpc.pb.cc ${GEN}/kvd/internal/v1/restore.grpc.pb.cc
-  ${GEN}/kvd/internal/v1/replication.grpc.pb.cc ${GEN}/kvd/internal/v1/standby_control.grpc.pb.cc)
+  ${GEN}/kvd/internal/v1/replication.grpc.pb.cc ${GEN}/kvd/internal/v1/standby_control.grpc.pb.cc
+  ${GEN}/kvd/internal/v1/job_store.grpc.pb.cc)
 
 file(GLOB_RECURSE DECLARING CONFIGURE_DEPENDS kvd/*.proto)
 add_custom_command(OUTPUT ${GEN}/kvd/methods.h

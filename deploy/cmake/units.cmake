@@ -37,5 +37,6 @@ kvd_unit(request HOT NO_EXCEPTIONS server/auth server/etcd/api server/etcd/reque
 kvd_unit(node HOT NO_EXCEPTIONS server/backup/agent server/cluster server/node)
 kvd_unit(standby HOT NO_EXCEPTIONS server/backup/standby server/cluster/standby)
 kvd_unit(services HOT raft/transport/grpc server/console server/etcd/admin server/etcd/grpc server/grpc server/monitor)
+kvd_unit(job_host HOT server/daemon/job_host)
 kvd_unit(daemon COLD server/backup/s3 server/backup/targets server/daemon server/datadir server/demo server/etcd/gateway
   server/http)

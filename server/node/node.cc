@@ -229,6 +229,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::kJobStage:
     case Case::kOutputPage:
     case Case::kJobPart:
+    case Case::kJobInput:
     case Case::kJobRows:
     case Case::kJobLog:
       if (station_ != nullptr) return station_->Handle(request, done);

@@ -99,6 +99,14 @@ void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done
         response.mutable_job_part()->set_bytes(*std::move(bytes));
         done(std::move(response));
       });
+    case Case::kJobInput:
+      return store_->ReadInput(request.job_input(),
+                               [done](absl::StatusOr<wire::JobInputResponse> page) {
+                                 if (!page.ok()) return done(page.status());
+                                 wire::StoreResponse response;
+                                 response.mutable_job_input()->Swap(&*page);
+                                 done(std::move(response));
+                               });
     case Case::kJobRows:
       return store_->ReadRows(request.job_rows(),
                               [done](absl::StatusOr<wire::JobRowsResponse> rows) {

@@ -61,6 +61,9 @@ class JobStore {
   virtual void ReadRows(const internal::v1::JobRowsRequest& request,
                         Done<internal::v1::JobRowsResponse> done) = 0;
   virtual void ReadPart(const internal::v1::JobPartRequest& request, Done<std::string> done) = 0;
+  // Reads a page of a local replica for an attempt on another store.
+  virtual void ReadInput(const internal::v1::JobInputRequest& request,
+                         Done<internal::v1::JobInputResponse> done) = 0;
   virtual void ReadLog(jobs::JobId job, Done<v1::FetchLogResponse> done) = 0;
   // Once a minute: lets go of what was dropped.
   virtual void Tidy() = 0;

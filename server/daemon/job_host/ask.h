@@ -16,11 +16,30 @@ namespace kvd::jobs {
 template <class T>
 using Answer = std::function<void(absl::StatusOr<T>)>;
 
-// Runs `ask` on the loop, which answers at once or later, once. CANCELLED soon after `cancelled` is
-// set; UNAVAILABLE if nobody will answer any more.
+// Runs `ask` on the loop, which answers once, immediately or later. May be destroyed before that.
 template <class T>
-absl::StatusOr<T> AskLoop(Loop* loop, const std::atomic<bool>& cancelled,
-                          std::function<void(Answer<T>)> ask) {
+class LoopCall {
+ public:
+  LoopCall(Loop* loop, std::function<void(Answer<T>)> ask) {
+    loop->Post([ask = std::move(ask), promise = std::make_shared<Promise>(waiting_)]() mutable {
+      ask([promise = std::move(promise)](absl::StatusOr<T> with) {
+        promise->waiting->Set(std::move(with));
+      });
+    });
+  }
+
+  // Call it once. CANCELLED soon after `cancelled` is set; UNAVAILABLE if the callback was dropped.
+  absl::StatusOr<T> Wait(const std::atomic<bool>& cancelled) {
+    constexpr std::chrono::milliseconds kLook(50);
+    MutexLock lock(&waiting_->mutex);
+    while (!waiting_->answer) {
+      if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("cancelled");
+      waiting_->changed.WaitFor(&waiting_->mutex, kLook);
+    }
+    return *std::move(waiting_->answer);
+  }
+
+ private:
   struct Waiting {
     Mutex mutex;
     ConditionVariable changed;
@@ -39,19 +58,14 @@ absl::StatusOr<T> AskLoop(Loop* loop, const std::atomic<bool>& cancelled,
     ~Promise() { waiting->Set(absl::UnavailableError("the store is stopping")); }
     const std::shared_ptr<Waiting> waiting;
   };
-  auto waiting = std::make_shared<Waiting>();
-  loop->Post([ask = std::move(ask), promise = std::make_shared<Promise>(waiting)]() mutable {
-    ask([promise = std::move(promise)](absl::StatusOr<T> with) {
-      promise->waiting->Set(std::move(with));
-    });
-  });
-  constexpr std::chrono::milliseconds kLook(50);
-  MutexLock lock(&waiting->mutex);
-  while (!waiting->answer) {
-    if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("cancelled");
-    waiting->changed.WaitFor(&waiting->mutex, kLook);
-  }
-  return *std::move(waiting->answer);
+
+  std::shared_ptr<Waiting> waiting_ = std::make_shared<Waiting>();
+};
+
+template <class T>
+absl::StatusOr<T> AskLoop(Loop* loop, const std::atomic<bool>& cancelled,
+                          std::function<void(Answer<T>)> ask) {
+  return LoopCall<T>(loop, std::move(ask)).Wait(cancelled);
 }
 
 }  // namespace kvd::jobs

@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/own_keys.h"
 #include "server/daemon/job_host/ask.h"
-#include "server/group/apply/version_lifetime.h"
 #include "server/request/scan_reader.h"
 
 namespace kvd::jobs {
@@ -24,12 +23,13 @@ class ClusterReader::Batch {
   Batch(const RowSink& sink, uint64_t* temporary_rows)
       : sink_(sink), temporary_given_(temporary_rows) {}
 
-  absl::Status Add(std::string_view key, std::string_view value, bool temporary) {
+  // An InputVisitor. Returns false after the sink has failed with status().
+  bool operator()(std::string_view key, std::string_view value, bool temporary) {
     // Records point into the bytes: these must not move.
     size_t size = key.size() + value.size();
     if (used_ + size > kBatchBytes || records_.size() == kBatchRows) {
-      absl::Status given = Give();
-      if (!given.ok()) return given;
+      status_ = Give();
+      if (!status_.ok()) return false;
     }
     if (used_ + size > bytes_.size()) bytes_.resize(size);
     char* at = bytes_.data() + used_;
@@ -40,8 +40,9 @@ class ClusterReader::Batch {
     mapreduce::Record& record = records_.emplace_back();
     record.key = {at, key.size()};
     record.value = {at + key.size(), value.size()};
-    return absl::OkStatus();
+    return true;
   }
+  const absl::Status& status() const { return status_; }
 
   absl::Status Give() {
     if (records_.empty()) return absl::OkStatus();
@@ -56,74 +57,48 @@ class ClusterReader::Batch {
  private:
   const RowSink& sink_;
   uint64_t* const temporary_given_;
+  absl::Status status_;
   uint64_t temporary_ = 0;                              // among records_
   std::string bytes_ = std::string(kBatchBytes, '\0');  // grows for a larger row
   size_t used_ = 0;
   std::vector<mapreduce::Record> records_;
 };
 
-// What a replica has up to its clock is all there will ever be of that time, whoever leads and
-// wherever the shard goes next.
-std::optional<ClusterReader::Local> ClusterReader::Open(const KeyRange& range, Timestamp at) {
-  for (const auto& [id, local] : node_->groups().all()) {
-    if (local.machine != nullptr) continue;
-    const shard::DataGroup& group = *local.group;
-    const shard::GroupMeta& meta = group.meta();
-    KeyRange served = meta.shards.ServedStart(range);
-    if (served.Empty()) continue;
-    if (meta.clock < at || at < meta.floor || group.MustWait(served, at)) return std::nullopt;
-    std::shared_ptr<storage::View> view = group.Freeze();
-    if (view == nullptr) return std::nullopt;
-    return Local{served, std::move(view), id, meta.outputs.overlay(), group.state_version()};
+absl::StatusOr<std::string> ClusterReader::ReadLocal(const LocalInput::Snapshot& snapshot,
+                                                     const std::atomic<bool>& cancelled,
+                                                     Batch* batch) {
+  auto end = local_.Scan(snapshot, /*versions_max=*/0, cancelled, std::ref(*batch));
+  if (!batch->status().ok()) return batch->status();
+  return end;
+}
+
+LoopCall<InputPage> ClusterReader::FetchPage(const KeyRange& range, Timestamp at) {
+  return {loop_, [remote = remote_, range, at](Answer<InputPage> answer) {
+            remote->Fetch(range, at, std::move(answer));
+          }};
+}
+
+absl::StatusOr<std::string> ClusterReader::ReadRemote(const KeyRange& range, Timestamp at,
+                                                      const std::atomic<bool>& cancelled,
+                                                      Batch* batch) {
+  KeyRange left = range;
+  LoopCall<InputPage> next = FetchPage(left, at);
+  for (;;) {
+    absl::StatusOr<InputPage> page = next.Wait(cancelled);
+    if (!page.ok()) return page.status();
+    if (page->end().empty()) return ScanShard(left, at, cancelled, batch);
+    if (page->end() <= left.start || page->end() > left.end)
+      return absl::InternalError("a page of input from another store ends outside its range");
+    left.start = page->end();
+    // A local follower may have reached the timestamp meanwhile.
+    auto snapshot = local_.Open(left, at, cancelled);
+    if (!snapshot.ok()) return snapshot.status();
+    const bool more = page->more() && !snapshot->has_value();
+    if (more) next = FetchPage(left, at);
+    if (absl::Status read = VisitRows(*page, std::ref(*batch)); !read.ok()) return read;
+    if (!batch->status().ok()) return batch->status();
+    if (!more) return left.start;
   }
-  return std::nullopt;
-}
-
-bool ClusterReader::IsSame(GroupId group, uint64_t state_version) {
-  const node::LocalGroup* known = node_->groups().Find(group);
-  return known != nullptr && known->group->state_version() == state_version;
-}
-
-// The replica is made anew from the others, and until then they are asked: UNAVAILABLE.
-absl::Status ClusterReader::TellDamage(const Local& local, const absl::Status& damage,
-                                       const std::atomic<bool>& cancelled) {
-  auto told = AskLoop<Nothing>(loop_, cancelled,
-                               [this, id = local.group, version = local.state_version,
-                                damage](const Answer<Nothing>& answer) {
-                                 // Of a state that is gone rows before may have been missing too.
-                                 if (!IsSame(id, version))
-                                   return answer(absl::AbortedError(damage.message()));
-                                 answer(node_->groups().Find(id)->group->Unreadable(damage));
-                               });
-  return told.status();
-}
-
-absl::Status ClusterReader::ReadLocal(const Local& local, Timestamp at,
-                                      const std::atomic<bool>& cancelled, Batch* batch) {
-  storage::MvccReader reader(local.view.get(), local.group, local.overlay);
-  storage::ScanOptions options;
-  options.range = local.range;
-  options.at = at;
-  options.fill_cache = false;
-  options.bulk = true;
-  absl::Status given;
-  auto row = [&](const std::string& key, Timestamp, const storage::Version& version) {
-    given = batch->Add(key, version.value, shard::IsTemporary(version));
-    return given.ok() && !cancelled.load(std::memory_order_relaxed);
-  };
-  auto scanned = reader.Scan(options, row);
-  if (!given.ok()) return given;
-  if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("cancelled");
-  if (absl::IsDataLoss(scanned.status())) return TellDamage(local, scanned.status(), cancelled);
-  if (!scanned.ok()) return scanned.status();
-  // Rows may have been missing since another state took this one's place.
-  // By value: if the attempt is cancelled nobody waits for it any more.
-  auto same = AskLoop<bool>(loop_, cancelled,
-                            [this, group = local.group, version = local.state_version](
-                                const Answer<bool>& answer) { answer(IsSame(group, version)); });
-  if (!same.ok()) return same.status();
-  if (!*same) return absl::AbortedError("the replica's state was replaced while it was read");
-  return absl::OkStatus();
 }
 
 absl::Status ClusterReader::ReadPages(const v1::ScanRequest& request,
@@ -142,16 +117,15 @@ absl::Status ClusterReader::ReadPages(const v1::ScanRequest& request,
     if (!page.ok()) return page.status();
     for (const auto& row : page->rows()) {
       bool temporary = row.version().expires_at() != 0 || row.version().leased();
-      absl::Status given = batch->Add(row.key(), row.version().value(), temporary);
-      if (!given.ok()) return given;
+      if (!(*batch)(row.key(), row.version().value(), temporary)) return batch->status();
     }
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> ClusterReader::ReadRemote(const KeyRange& range, Timestamp at,
-                                                      const std::atomic<bool>& cancelled,
-                                                      Batch* batch) {
+absl::StatusOr<std::string> ClusterReader::ScanShard(const KeyRange& range, Timestamp at,
+                                                     const std::atomic<bool>& cancelled,
+                                                     Batch* batch) {
   auto end =
       AskLoop<std::string>(loop_, cancelled, [this, range](const Answer<std::string>& answer) {
         std::string to = node_->routing().RangeAt(range.start).end;
@@ -192,21 +166,12 @@ absl::Status ClusterReader::ReadCounting(const KeyRange& range, Timestamp at,
   Batch batch(sink, temporary_rows);
   KeyRange left{range.start, ClientsEnd(range.end)};
   while (!left.Empty()) {
-    auto local = AskLoop<std::optional<Local>>(
-        loop_, cancelled,
-        [this, left, at](const Answer<std::optional<Local>>& answer) { answer(Open(left, at)); });
-    if (!local.ok()) return local.status();
-    std::string end;
-    if (local->has_value()) {
-      absl::Status read = ReadLocal(**local, at, cancelled, &batch);
-      if (!read.ok()) return read;
-      end = (*local)->range.end;
-    } else {
-      auto read = ReadRemote(left, at, cancelled, &batch);
-      if (!read.ok()) return read.status();
-      end = *std::move(read);
-    }
-    left.start = std::move(end);
+    auto snapshot = local_.Open(left, at, cancelled);
+    if (!snapshot.ok()) return snapshot.status();
+    auto end = snapshot->has_value() ? ReadLocal(**snapshot, cancelled, &batch)
+                                     : ReadRemote(left, at, cancelled, &batch);
+    if (!end.ok()) return end.status();
+    left.start = *std::move(end);
   }
   return batch.Give();
 }

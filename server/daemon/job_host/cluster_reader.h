@@ -1,19 +1,26 @@
-// What attempts on this store read of the cluster: rows from a replica here, on the attempt's own
-// thread, or page by page from wherever they are; and pieces of other stores' files.
+// The reads of this store's attempts: input rows from local or remote replicas, and the shuffle
+// files of other stores.
 #pragma once
 
 #include <memory>
 
 #include "mapreduce/runner/cluster_data.h"
+#include "server/daemon/job_host/local_input.h"
+#include "server/daemon/job_host/remote_input.h"
 #include "server/node/node.h"
-#include "server/storage/mvcc/staged_overlay_before_v15.h"
 
 namespace kvd::jobs {
 
 class ClusterReader : public ClusterData {
  public:
   // Both outlive it and its calls.
-  ClusterReader(Loop* loop, node::Node* node) : loop_(loop), node_(node) {}
+  ClusterReader(Loop* loop, node::Node* node, StoreId self)
+      : loop_(loop),
+        node_(node),
+        local_(loop, node),
+        remote_(std::make_shared<RemoteInput>(loop, node, self)) {}
+
+  LocalInput& local() { return local_; }
 
   absl::Status Read(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
                     const RowSink& sink) override;
@@ -27,30 +34,23 @@ class ClusterReader : public ClusterData {
                                         const std::atomic<bool>& cancelled) override;
 
  private:
-  // The beginning of a range as a replica here has it; nothing, if none does.
-  struct Local {
-    KeyRange range;
-    std::shared_ptr<storage::View> view;
-    GroupId group;
-    storage::StagedOverlay overlay;
-    uint64_t state_version = 0;
-  };
-  std::optional<Local> Open(const KeyRange& range, Timestamp at);
-  // Whether the replica's state is still the one that was read.
-  bool IsSame(GroupId group, uint64_t state_version);
   class Batch;
-  absl::Status ReadLocal(const Local& local, Timestamp at, const std::atomic<bool>& cancelled,
-                         Batch* batch);
-  absl::Status TellDamage(const Local& local, const absl::Status& damage,
-                          const std::atomic<bool>& cancelled);
-  // Up to where the shard that the range begins in ends: gives that key.
+  // These three read the first part of the range, and return its end.
+  absl::StatusOr<std::string> ReadLocal(const LocalInput::Snapshot& snapshot,
+                                        const std::atomic<bool>& cancelled, Batch* batch);
   absl::StatusOr<std::string> ReadRemote(const KeyRange& range, Timestamp at,
                                          const std::atomic<bool>& cancelled, Batch* batch);
+  // Unlike a replica's snapshot, a scan waits for locks and moves, and every release serves it.
+  absl::StatusOr<std::string> ScanShard(const KeyRange& range, Timestamp at,
+                                        const std::atomic<bool>& cancelled, Batch* batch);
   absl::Status ReadPages(const v1::ScanRequest& request, const std::atomic<bool>& cancelled,
                          Batch* batch);
+  LoopCall<InputPage> FetchPage(const KeyRange& range, Timestamp at);
 
   Loop* const loop_;
   node::Node* const node_;
+  LocalInput local_;
+  const std::shared_ptr<RemoteInput> remote_;
 };
 
 }  // namespace kvd::jobs

@@ -25,7 +25,8 @@ constexpr uint64_t kRowsBytesMax = 4 << 20;
 constexpr uint32_t kDryRunRecords = 10;
 constexpr uint32_t kDryRunRecordsMax = 10'000;
 constexpr uint64_t kDryRunInputBytesMax = 64 << 20;
-constexpr int kDryRunsMax = 4;  // that wait or run; they run one after the other
+constexpr int kDryRunsMax = 4;      // that wait or run; they run one after the other
+constexpr int kInputPagesMax = 16;  // queued or being read
 
 // Higher than at the last start. The clock makes it so if the directory was removed.
 absl::StatusOr<uint64_t> NextIncarnation(const std::string& directory) {
@@ -70,8 +71,9 @@ LocalJobs::LocalJobs(uint64_t incarnation, const RunnerOptions& options, Loop* l
       store_(options.store),
       native_(options.guests.native.names()),
       loop_(loop),
-      reader_(loop, node),
+      reader_(loop, node, options.store),
       files_(std::make_unique<ThreadWorker>()),
+      inputs_(std::make_unique<ThreadWorker>()),
       cuts_(std::make_unique<ThreadWorker>()),
       checks_(std::make_unique<ThreadWorker>()),
       tries_(std::make_unique<ThreadWorker>()),
@@ -106,6 +108,7 @@ void LocalJobs::Stop() {
   stopping_ = true;
   runner_->Stop();
   files_->Stop();
+  inputs_->Stop();
   cuts_->Stop();
   checks_->Stop();
   tries_->Stop();
@@ -175,6 +178,20 @@ void LocalJobs::ReadPart(const internal::v1::JobPartRequest& request, Done<std::
                                  std::min<uint64_t>(request.bytes_max(), kRowsBytesMax));
       },
       std::move(done));
+}
+
+void LocalJobs::ReadInput(const internal::v1::JobInputRequest& request,
+                          Done<internal::v1::JobInputResponse> done) {
+  if (input_pages_ == kInputPagesMax) {
+    return loop_->Post([done = std::move(done)] { done(internal::v1::JobInputResponse()); });
+  }
+  ++input_pages_;
+  Run<internal::v1::JobInputResponse>(
+      inputs_.get(), [this, request] { return reader_.local().ReadPage(request, stopping_); },
+      [this, done = std::move(done)](auto page) {
+        --input_pages_;
+        done(std::move(page));
+      });
 }
 
 void LocalJobs::ReadLog(JobId job, Done<v1::FetchLogResponse> done) {

@@ -34,6 +34,8 @@ class LocalJobs : public node::JobStore {
   void ReadRows(const internal::v1::JobRowsRequest& request,
                 Done<internal::v1::JobRowsResponse> done) override;
   void ReadPart(const internal::v1::JobPartRequest& request, Done<std::string> done) override;
+  void ReadInput(const internal::v1::JobInputRequest& request,
+                 Done<internal::v1::JobInputResponse> done) override;
   void ReadLog(JobId job, Done<v1::FetchLogResponse> done) override;
   void Tidy() override;
   void Cut(std::function<absl::StatusOr<internal::v1::JobCutResponse>()> cut,
@@ -74,11 +76,13 @@ class LocalJobs : public node::JobStore {
   std::unique_ptr<ThreadRunner> runner_;
   std::unique_ptr<Cursors> cursors_;
   std::unique_ptr<ThreadWorker> files_;     // reads files here
+  std::unique_ptr<ThreadWorker> inputs_;    // reads replicas for other stores
   std::unique_ptr<ThreadWorker> cuts_;      // cuts inputs
   std::unique_ptr<ThreadWorker> checks_;    // looks at users' code, which may hang for seconds
   std::unique_ptr<ThreadWorker> tries_;     // runs it: may take seconds
   std::unique_ptr<ThreadWorker> compiles_;  // parses and plans queries
   int trying_ = 0;                          // dry runs, with those that wait; the loop's
+  int input_pages_ = 0;                     // requested and not yet read; used on the loop
 };
 
 }  // namespace kvd::jobs

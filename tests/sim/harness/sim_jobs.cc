@@ -197,6 +197,12 @@ void SimJobs::ReadPart(const internal::v1::JobPartRequest& request, Done<std::st
   Answer(PartOf(node::FromMessage(request.attempt()), request.partition()), std::move(done));
 }
 
+// Simulated attempts read their input with scans.
+void SimJobs::ReadInput(const internal::v1::JobInputRequest&,
+                        Done<internal::v1::JobInputResponse> done) {
+  Answer<internal::v1::JobInputResponse>(absl::UnimplementedError("input"), std::move(done));
+}
+
 // Outputs are in keys, and no code is a user's.
 void SimJobs::ReadRows(const internal::v1::JobRowsRequest&,
                        Done<internal::v1::JobRowsResponse> done) {

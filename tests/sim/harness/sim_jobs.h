@@ -47,6 +47,8 @@ class SimJobs final : public node::JobStore, public jobs::Runner {
   void ReadRows(const internal::v1::JobRowsRequest& request,
                 Done<internal::v1::JobRowsResponse> done) override;
   void ReadPart(const internal::v1::JobPartRequest& request, Done<std::string> done) override;
+  void ReadInput(const internal::v1::JobInputRequest& request,
+                 Done<internal::v1::JobInputResponse> done) override;
   void ReadLog(jobs::JobId job, Done<v1::FetchLogResponse> done) override;
   void Tidy() override {}
   void Cut(std::function<absl::StatusOr<internal::v1::JobCutResponse>()> cut,
