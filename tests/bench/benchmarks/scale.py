@@ -249,12 +249,13 @@ def import_job_inputs(cluster: Kvd, text_mb: int, orders: int) -> None:
     cluster.long_ctl("import", file, "--prefix", "orders/", "--format", "csv")
 
 
-@benchmark("Job", "Three stores, s", "Six stores, s", "Speed-up", minutes=10,
+@benchmark("Job", "Three stores, s", "Six stores, s", "Speed-up", minutes=25,
            smoke={"text_mb": 1, "orders": 1000, "rounds": 1})
-def jobs_on_more_stores(share: float = 0.25, text_mb: int = 400, orders: int = 5_000_000,
-                        rounds: int = 3) -> Rows:
-    """Two clusters take turns. Each store has a CPU quota of `share` cores. Requires root."""
-    jobs = {f"Word count of {text_mb} MB": ["job", "run", "word-count", "--input", "prefix:text/"],
+def jobs_on_more_stores(share: float = 0.25, text_mb: int = 2000, orders: int = 20_000_000,
+                        rounds: int = 5) -> Rows:
+    """Two clusters take turns. During the jobs, each store has `share` cores. Requires root."""
+    jobs = {f"Word count of {text_mb:,} MB":
+            ["job", "run", "word-count", "--input", "prefix:text/"],
             f"Join of {orders:,} with {orders // 5:,} rows": ["sql", JOIN]}
 
     def measure(cluster: Kvd, words: list[str]) -> float:
@@ -266,10 +267,12 @@ def jobs_on_more_stores(share: float = 0.25, text_mb: int = 400, orders: int = 5
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(Kvd(size, limit=Limit("cpu", share))) for size in (3, 6)]
         for cluster in clusters:
+            cluster.enforce_limit(False)
             import_job_inputs(cluster, text_mb, orders)
         for cluster in clusters:
             await_balance(cluster)
             cluster.await_compactions()
+            cluster.enforce_limit(True)
         for label, words in jobs.items():
             three, six = alternate(clusters, rounds, lambda cluster: measure(cluster, words))
             yield [label, statistics.median(three), statistics.median(six),

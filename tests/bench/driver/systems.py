@@ -135,20 +135,27 @@ class Limit:
 
     def group(self, name: str, stack: contextlib.ExitStack) -> pathlib.Path:
         """Creates the group unless it exists. `stack` removes it."""
-        root, cpu = pathlib.Path("/sys/fs/cgroup"), self.controller == "cpu"
+        root = pathlib.Path("/sys/fs/cgroup")
         if (root / "cgroup.controllers").exists():
             (root / "cgroup.subtree_control").write_text(f"+{self.controller}")
-            group, file = root / name, f"{self.controller}.max"
+            group = root / name
         else:
             own = re.search(rf"[:,]{self.controller}(?:,\w+)*:/(.*)", usage.proc("self", "cgroup"))
             assert own, f"this machine has no control groups for {self.controller}"
             group = root / self.controller / own[1] / name
-            file = "cpu.cfs_quota_us" if cpu else "memory.limit_in_bytes"
         if not group.exists():
             group.mkdir()
             stack.callback(group.rmdir)
-            (group / file).write_text(str(int(self.amount * (CPU_PERIOD_US if cpu else 1))))
+            self.enforce(group, True)
         return group
+
+    def enforce(self, group: pathlib.Path, enforced: bool) -> None:
+        cpu = self.controller == "cpu"
+        file, unlimited = group / f"{self.controller}.max", "max"
+        if not file.exists():
+            file, unlimited = group / ("cpu.cfs_quota_us" if cpu else "memory.limit_in_bytes"), "-1"
+        amount = int(self.amount * (CPU_PERIOD_US if cpu else 1))
+        file.write_text(str(amount) if enforced else unlimited)
 
 
 class Kvd(System, Cluster):
@@ -166,8 +173,16 @@ class Kvd(System, Cluster):
         words = [*self.under, self.programs / "kvd", *super().kvd(n)[1:]]
         if not self.limit:
             return words
-        group = self.limit.group(f"{self.home.name}-{0 if self.limit.shared else n}", self)
-        return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', group, *words]
+        return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.cgroup(n), *words]
+
+    def cgroup(self, n: int) -> pathlib.Path:
+        assert self.limit
+        return self.limit.group(f"{self.home.name}-{0 if self.limit.shared else n}", self)
+
+    def enforce_limit(self, enforced: bool) -> None:
+        assert self.limit
+        for n in self.processes:
+            self.limit.enforce(self.cgroup(n), enforced)
 
     def kvctl(self, user: str | None = None) -> list[object]:
         return [self.programs / "kvctl", *super().kvctl(user)[1:]]
