@@ -79,7 +79,7 @@ class Cells(unittest.TestCase):
                              "2401.700,5,2024-03-02")
         self.assertNotIn("rules", self.cluster.ctl("table", "list"))
 
-    def test_the_options_of_a_table_end_and_return_with_its_rows(self):
+    def test_the_options_of_a_table_end_and_return_with_its_columns(self):
         def options():
             return self.cluster.json("table", "show", "ruled")[0].get("import_options")
         self.load("ruled", "a,b\n1,?\n", "--null", "?")
@@ -91,9 +91,32 @@ class Cells(unittest.TestCase):
         self.assertIsNone(options())
         self.cluster.ctl("undo", "ruled/", "--to", before)
         self.assertEqual(options(), '--null "?"')
-        self.load("ruled", "a,b,c\n1,?,?\n", "--key", "a", "--replace")
+        self.load("ruled", "a,b,c\n1,?,?\n", "--key", "a", "--replace", "--quoted-nulls", "no")
+        self.assertEqual(options(), '--null "?" --quoted-nulls "no"')
+        self.load("ruled", "a,b\n1,?\n", "--key", "a", "--replace")
         self.assertIsNone(options())
         self.assertEqual(self.row("SELECT b FROM ruled"), "?")
+
+    def test_a_table_without_rows_keeps_its_options(self):
+        self.load("emptied", "id,t\n1,-999\n", "--null", "-999")
+        self.cluster.ctl("delete", "--prefix", "emptied/f/")
+        self.load("emptied", "id,t\n2,-999\n3,5\n", name="more")
+        self.assertEqual(self.row("SELECT sum(t) FROM emptied"), "5")
+
+    def test_an_export_is_not_read_with_the_decimal_comma_of_its_table(self):
+        self.load("again", "id;w\n1;1,250\n", "--decimal-mark", ",", "--key", "id")
+        export = self.cluster.ctl("export", "-", "--prefix", "again/", "--format", "csv")
+        for flags in ([], ["--replace"], ["--replace", "--no-atomic"]):
+            told = self.load("again", export, "--key", "id", *flags, code=5)
+            self.assertIn("--decimal-mark .", told)
+            self.assertEqual(self.row("SELECT w FROM again"), "1.250")
+        self.load("again", export, "--key", "id", "--decimal-mark", ".")
+        self.assertEqual(self.row("SELECT w FROM again"), "1.250")
+
+    def test_a_header_that_looks_like_a_row_is_named(self):
+        for table, cell, flags in (("h1", "N/A", ["--null", "N/A"]),
+                                   ("h2", "Sep 1 2009", ["--date-format", "%b %d %Y"])):
+            self.assertIn("--header no", self.load(table, f"7,{cell}\n8,{cell}\n", *flags))
 
     def test_an_ambiguous_date_is_not_guessed(self):
         self.assertIn("--date-format '%d/%m/%Y' or --date-format '%m/%d/%Y'",

@@ -1,5 +1,7 @@
 #include "client/tools/file_import/loader.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -12,6 +14,19 @@
 
 namespace kvd::files {
 namespace {
+
+// The first cell that the rules read as NULL or as a date; null if there is none.
+const std::string* FindValue(const std::vector<std::string>& cells,
+                             const tables::CellRules& rules) {
+  auto found = std::ranges::find_if(cells, [&rules](const std::string& cell) {
+    auto fits = [&cell](const tables::TimeFormat& format) {
+      return format.Standard(cell).has_value();
+    };
+    return (!cell.empty() && std::ranges::count(rules.nulls, cell) > 0) ||
+           std::ranges::any_of(rules.time_formats, fits);
+  });
+  return found == cells.end() ? nullptr : &*found;
+}
 
 TableLayout LayoutOf(const Shape& shape) {
   if (shape.kind == Shape::Kind::kTable) return {"csv", shape.dialect.delimiter, shape.columns};
@@ -165,6 +180,10 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
   if (status.ok() && !cells_ && shape.kind == Shape::Kind::kTable) status = BeginCells(shape);
   if (!status.ok()) return status;
+  if (const std::string* value = FindValue(shape.header, options_.cells)) {
+    options_.note(absl::StrCat(source.path, ": warning: the header has the null marker or date ",
+                               Printable(*value), ": pass --header no if this line is a row"));
+  }
   begun_ = loading_ = true;
   if (change_ != nullptr && !*replaced && options_.key.empty())
     change_->edits().RequireEmpty(KeysOfFile(source.name, shape));

@@ -5,12 +5,29 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/tools/types/cell_rules.h"
 #include "client/tools/types/column_alignment.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 namespace {
+
+// All are encoded. An option of `own` takes precedence.
+absl::StatusOr<std::string> MergeRules(std::string_view stored, std::string_view own,
+                                       const TableLayout& file) {
+  auto inherited = DecodeRules(stored);
+  if (!inherited.ok()) return inherited.status();
+  auto rules = DecodeRules(own);
+  if (!rules.ok()) return rules.status();
+  // A comma-separated file usually has decimal points, as the table's own export does.
+  if (InheritRules(*inherited, &*rules).decimal_mark == ',' && file.delimiter == ',') {
+    return absl::FailedPreconditionError(
+        "the table was imported with decimal commas, but this file has commas as delimiters: "
+        "pass --decimal-mark . or --decimal-mark , to state how it writes numbers");
+  }
+  return EncodeRules(*rules);
+}
 
 absl::Status OtherLayoutError(const TableLayout& layout, const std::string& prefix,
                               const TableLayout& present) {
@@ -113,7 +130,14 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
   if (joins ? !HasSameColumns(layout, present) : *keeps_rows && layout.format == "csv")
     return OtherLayoutError(layout, prefix_, present);
   TableLayout chosen = joins ? present : layout;
-  if (joins) rules_ = table->second.rules;
+  // Like the types, the rules outlive the table's rows.
+  if (table != nullptr && HasSameColumns(layout, table->second.layout)) {
+    auto merged = MergeRules(table->second.rules, rules_, layout);
+    if (!merged.ok()) return merged.status();
+    rules_ = joins ? table->second.rules : *std::move(merged);
+  } else if (joins) {
+    rules_ = table->second.rules;
+  }
   bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());
   auto types = PlanTypes(marks ? prefix_ : table->first, chosen, *keeps_rows, replaced.has_value());
   absl::Status status = types.status();
