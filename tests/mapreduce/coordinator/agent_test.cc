@@ -23,7 +23,7 @@ class TestRunner : public Runner {
 
 class AgentTest : public testing::Test {
  protected:
-  void Answer(uint64_t term, std::vector<AttemptId> start = {}) {
+  void Answer(uint64_t term, const std::vector<AttemptId>& start = {}) {
     PollAnswer answer;
     answer.term = term;
     answer.number = polls_.back().number;

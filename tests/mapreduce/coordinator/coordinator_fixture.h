@@ -67,7 +67,7 @@ class CoordinatorTest : public testing::Test {
   void Lead() {
     coordinator_ = std::make_unique<Coordinator>(
         ++term_, now_, &jobs_.state(), &port_,
-        [this](const Command& command, std::function<void(absl::StatusOr<Result>)> done) {
+        [this](const Command& command, const std::function<void(absl::StatusOr<Result>)>& done) {
           port_.calls.push_back([this, command, done] { done(jobs_.Apply(command)); });
         },
         &catalog_,

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/random.h"
@@ -59,7 +60,8 @@ TEST(InputPageTest, RejectsCorruption) {
   for (int round = 0; round < 5'000; ++round) {
     PageRows rows;
     InputPage page = FillPage(&random, 300, &rows);
-    (*page.mutable_rows())[random.Below(page.rows().size())] ^= static_cast<char>(1 << round % 8);
+    char& byte = (*page.mutable_rows())[random.Below(page.rows().size())];
+    byte = static_cast<char>(byte ^ (1 << round % 8));
     ASSERT_TRUE(absl::IsDataLoss(RowsOfPage(page).status()));
     // With a matching checksum, the parser sees the bytes.
     page.set_crc32c(Crc32c(page.rows()));
