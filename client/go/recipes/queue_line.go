@@ -4,12 +4,29 @@ import (
 	"context"
 	"sort"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"kvd"
 )
 
 const stalledAfter, stalledRounds, evictedMax = time.Second, 10, 1000
+
+var lastWaiterNumber atomic.Int64
+
+// nextWaiterNumber returns the Unix time in microseconds, but above all its earlier results:
+// goroutines that enter a line in the same microsecond would replace each other's waiter.
+func nextWaiterNumber() int64 {
+	for {
+		last, next := lastWaiterNumber.Load(), time.Now().UnixMicro()
+		if next <= last {
+			next = last + 1
+		}
+		if lastWaiterNumber.CompareAndSwap(last, next) {
+			return next
+		}
+	}
+}
 
 // line is one worker's view of the line in which the workers of a queue divide its free items.
 type line struct {
@@ -71,7 +88,7 @@ func (l *line) read(ctx context.Context) error {
 
 func (l *line) enter(ctx context.Context, lease *kvd.Lease, count int) error {
 	// Rising keys keep the deleted waiters in one range, which the store's scans skip.
-	key := l.waiters.key(time.Now().UnixMicro())
+	key := l.waiters.key(nextWaiterNumber())
 	_, err := l.db.Put(ctx, key, decimal(count), kvd.WithLease(lease.ID()))
 	if isAny(err, kvd.ErrQuotaExceeded, kvd.ErrPermissionDenied, kvd.ErrDiskFull) {
 		l.ignore()

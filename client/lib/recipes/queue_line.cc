@@ -1,6 +1,7 @@
 #include "client/lib/recipes/queue_line.h"
 
 #include <algorithm>
+#include <atomic>
 
 #include "absl/strings/numbers.h"
 #include "client/lib/recipes/queue_counter.h"
@@ -8,6 +9,15 @@
 #include "proto/types/timestamp.h"
 
 namespace kvd::recipes {
+
+uint64_t NextWaiterNumber() {
+  static std::atomic<uint64_t> last = 0;
+  const uint64_t now = WallMicros();
+  uint64_t previous = last.load();
+  while (!last.compare_exchange_weak(previous, std::max(now, previous + 1))) {
+  }
+  return std::max(now, previous + 1);
+}
 
 uint64_t QueueLine::WantedAhead() const {
   uint64_t sum = 0;
@@ -48,7 +58,7 @@ absl::Status QueueLine::Read() {
 
 absl::Status QueueLine::Enter(uint64_t lease, uint64_t count) {
   // Rising keys keep the deleted waiters in one range, which the store's scans skip.
-  std::string key = NumberedKey(prefix_, WallMicros());
+  std::string key = NumberedKey(prefix_, NextWaiterNumber());
   absl::Status put = client_->PutWithLease(key, std::to_string(count), lease).status();
   if (absl::IsResourceExhausted(put) || absl::IsPermissionDenied(put)) {
     Ignore();

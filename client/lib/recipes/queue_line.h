@@ -10,6 +10,10 @@
 
 namespace kvd::recipes {
 
+// The Unix time in microseconds, but above all earlier results of this process: threads that enter
+// a line in the same microsecond would replace each other's waiter. Thread-safe.
+uint64_t NextWaiterNumber();
+
 class QueueLine {
  public:
   QueueLine(Client* client, std::string prefix) : client_(client), prefix_(std::move(prefix)) {}

@@ -1,13 +1,16 @@
 // Recipes together with bursts of writes, deletes of their keys, and other names.
 #include "kvd/recipes.h"
 
+#include <algorithm>
 #include <atomic>
 #include <future>
+#include <iterator>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "client/lib/recipes/queue_line.h"
 #include "gtest/gtest.h"
 #include "kvd/queue.h"
 #include "tests/cluster/harness/mini_cluster.h"
@@ -216,6 +219,20 @@ TEST_F(Recipes, TheLargestItemIsRetriedWithoutItsDelay) {
   EXPECT_EQ(queue.Length().value().ready, 1u);
 }
 
+TEST_F(Recipes, WaitersOfOneProcessHaveDifferentKeys) {
+  constexpr size_t kThreads = 4, kEach = 20'000;
+  auto choose = [] {
+    std::vector<uint64_t> numbers(kEach);
+    std::ranges::generate(numbers, recipes::NextWaiterNumber);
+    return numbers;
+  };
+  std::vector<std::future<std::vector<uint64_t>>> threads(kThreads);
+  for (auto& thread : threads) thread = std::async(std::launch::async, choose);
+  std::set<uint64_t> all;
+  for (auto& thread : threads) std::ranges::copy(thread.get(), std::inserter(all, all.end()));
+  EXPECT_EQ(all.size(), kThreads * kEach);
+}
+
 TEST_F(Recipes, WaitingWorkersEachGetAnotherItem) {
   constexpr size_t kWorkers = 32;
   WorkQueue queue(client_.get(), "line");
@@ -229,7 +246,8 @@ TEST_F(Recipes, WaitingWorkersEachGetAnotherItem) {
   std::vector<std::future<std::string>> workers(kWorkers);
   for (size_t i = 0; i < kWorkers; ++i)
     workers[i] = std::async(std::launch::async, take, i % 2 == 0);
-  EXPECT_TRUE(MiniCluster::Await([&] { return Count("line!?") == kWorkers; }));
+  EXPECT_TRUE(MiniCluster::Await([&] { return Count("line!?") == kWorkers; }))
+      << Count("line!?") << " waiters";
   for (size_t i = 0; i < kWorkers; ++i) ASSERT_TRUE(queue.Push(std::to_string(i)).ok());
   std::set<std::string> values;
   for (auto& worker : workers) values.insert(worker.get());
