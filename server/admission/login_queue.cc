@@ -8,6 +8,12 @@
 namespace kvd::admission {
 
 void LoginQueue::Add(Attempt attempt, Done done) {
+  if (running_ != nullptr && !attempt.digest.empty() &&
+      running_->attempt.digest == attempt.digest && running_->attempt.host == attempt.host &&
+      running_->attempt.user == attempt.user) {
+    running_->callers.push_back(std::move(done));
+    return;
+  }
   Host& host = hosts_.try_emplace(attempt.host, Host{.turn = ++turns_}).first->second;
   auto& checks = host.users.try_emplace(attempt.user, User{.turn = turns_}).first->second.checks;
   auto check = std::ranges::find_if(checks, [&](const Check& other) {
@@ -63,9 +69,11 @@ void LoginQueue::StartNext() {
   next_host->turn = next->turn = ++turns_;
   auto check = std::make_shared<Check>(std::move(next->checks.front()));
   next->checks.pop_front();
+  running_ = check;
   std::exchange(check->attempt.check, nullptr)([this, check](const absl::Status& result) {
     if (absl::IsUnauthenticated(result))
       hosts_[check->attempt.host].users[check->attempt.user].not_before = loop_->Now() + kCooldown;
+    running_.reset();
     for (const Done& done : check->callers) done(result);
     checking_ = false;
     StartNext();

@@ -60,6 +60,7 @@ class LoginQueue {
   std::map<std::string, Host> hosts_;
   uint64_t turns_ = 0;
   bool checking_ = false;
+  std::shared_ptr<Check> running_;  // identical attempts join it
   std::unique_ptr<Timer> cooldown_;
 };
 

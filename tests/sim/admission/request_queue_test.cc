@@ -249,6 +249,25 @@ TEST_F(RequestQueueTest, WrongPasswordsDelayOnlyTheirUser) {
       40);
 }
 
+TEST_F(RequestQueueTest, IdenticalLoginsJoinASlowCheck) {
+  LoginQueue logins(&loop_);
+  std::map<absl::StatusCode, int> results;
+  auto attempt = [&](const std::string& user, const std::string& digest) {
+    auto check = [this, user](const LoginQueue::Done& done) {
+      started_ += user;
+      scheduler_.After(2 * LoginQueue::kWaitMax, [=] { done(absl::OkStatus()); });
+    };
+    logins.Add({"host", user, digest, check}, [&](const absl::Status& s) { ++results[s.code()]; });
+  };
+  for (int i = 0; i < 40; ++i) attempt("a", "right");
+  attempt("a", "other");
+  attempt("b", "right");
+  Elapse(60);
+  EXPECT_EQ(started_, "a");
+  EXPECT_EQ(results[absl::StatusCode::kOk], 40);
+  EXPECT_EQ(results[absl::StatusCode::kResourceExhausted], 2);
+}
+
 TEST(OpenCalls, StreamsLeaveConnectionsForOtherCalls) {
   OpenCalls port(16);
   std::vector<OpenCalls::Call> streams(8);
