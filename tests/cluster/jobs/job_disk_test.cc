@@ -18,7 +18,9 @@ class DiskFullOfJobs : public DiskFull {
     Start(1, 1, 1);
     client_ = cluster_->Connect();
     jobs_ = ConnectJobs(*cluster_);
-    for (int i = 0; i < 120; ++i) kept_[absl::StrCat("fill/", i)] = RandomValue();
+  }
+  void PutValues(int count) {
+    for (int i = 0; i < count; ++i) kept_[absl::StrCat("fill/", i)] = RandomValue();
     ASSERT_TRUE(PutRows(client_.get(), kept_).ok());
   }
   JobStatus Run(const JobSpec& spec) {
@@ -39,7 +41,14 @@ class DiskFullOfJobs : public DiskFull {
 };
 
 TEST_F(DiskFullOfJobs, AJobFailsBeforeWritesHaveToStop) {
-  JobSpec copy = RecipeOver("copy", "fill/", {JobOutput::Kind::kCsv, ""});
+  // The store frees the log of its input at any time. The job's 48 MiB exceed the 20 MiB to spare
+  // by more than the whole log.
+  PutValues(4);
+  JobSpec copy;
+  copy.name = "copies";
+  copy.inputs = {JobInput::Prefix("fill/")};
+  copy.output = {JobOutput::Kind::kCsv, ""};
+  copy.map = JobCode::Lua("function map(k, v) for i = 1, 48 do emit(k .. i, v) end end");
   BallastForGood(1, 100);
   // A compaction of the input can have taken the free space while the ballast was written.
   ASSERT_TRUE(AwaitDiskState(1, 0));
@@ -55,6 +64,7 @@ TEST_F(DiskFullOfJobs, AJobFailsBeforeWritesHaveToStop) {
 }
 
 TEST_F(DiskFullOfJobs, WhatFillsItCanBeCountedButNotPutIntoKeys) {
+  PutValues(32);
   BallastForGood(1, 40);
   ASSERT_TRUE(MiniCluster::Await([&] { return cluster_->Metric(1, "kvd_disk_state") >= 1; }, 30));
   JobSpec count = RecipeOver("sizes", "fill/", {});
