@@ -113,6 +113,41 @@ class Cells(unittest.TestCase):
         self.load("again", export, "--key", "id", "--decimal-mark", ".")
         self.assertEqual(self.row("SELECT w FROM again"), "1.250")
 
+    def test_a_later_file_does_not_inherit_the_decimal_comma_either(self):
+        self.load("later", "id;w\n1;1,250\n", "--decimal-mark", ",")
+        files = [self.cluster.home / "semicolons.csv", self.cluster.home / "commas.csv"]
+        files[0].write_text("id;w\n2;2,5\n")
+        files[1].write_text("id,w\n3,1.250\n")
+        self.assertIn("--decimal-mark .",
+                      self.cluster.ctl("import", *files, "--prefix", "later/", code=5))
+        self.assertEqual(self.row("SELECT max(w) < 3 FROM later"), "true")
+
+    def test_replaced_null_markers_are_reported(self):
+        self.load("markers", "id,t\n1,-999\n", "--null", "-999")
+        self.assertIn('add --null "-999"', self.load("markers", "id,t\n2,NA\n", "--null", "NA",
+                                                     name="other"))
+        for name, flags in {"both": ["--null", "NA", "--null", "-999"],
+                            "none": ["--null", ""]}.items():
+            self.assertNotIn("warning", self.load("markers", "id,t\n3,5\n", *flags, name=name))
+
+    def test_a_single_column_is_not_split_at_its_decimal_commas(self):
+        for table, text in {"bare": "1,5\r\n2\r\n1.000,25\r\n", "named": "v\n1,5\n2\n1.000,25\n",
+                            "quoted_one": 'v\n"1,5"\n2\n"1.000,25"\n'}.items():
+            self.cluster.ctl("import", "-", "--prefix", f"{table}/", "--format", "csv",
+                             "--columns", "v", "--decimal-mark", ",", text=text)
+            self.assertEqual(self.row(f"SELECT count(*), sum(v) FROM {table}"), "3,1003.75")
+        self.load("two", "a,b\n1,5\n", "--decimal-mark", ",")
+        self.assertEqual(self.row("SELECT a + b FROM two"), "6")
+
+    def test_only_regular_groups_of_digits_are_numbers(self):
+        for number, (mark, cell) in enumerate([(",", "1.23.456,7"), (",", "10.20.30.100"),
+                                               (".", "1,234,56,789"), (".", "123,45,678")]):
+            self.load(f"groups{number}", f"id;v\n1;{cell}\n", "--decimal-mark", mark)
+            self.assertEqual(self.row(f"SELECT v FROM groups{number}").strip('"'), cell)
+        text = "ip;n\n192.168.100.200;1.200.100.100\n10.100.100.100;2.500\n"
+        self.assertEqual(re.findall(r'"(\w+)" may hold IP addresses',
+                                    self.load("hosts", text, "--decimal-mark", ",")), ["ip"])
+
     def test_a_header_that_looks_like_a_row_is_named(self):
         for table, cell, flags in (("h1", "N/A", ["--null", "N/A"]),
                                    ("h2", "Sep 1 2009", ["--date-format", "%b %d %Y"])):
@@ -138,6 +173,11 @@ class Cells(unittest.TestCase):
         self.assertIn("but the table stores it as text",
                       self.load("blocked", "id;v\n3;2,5\n", "--decimal-mark", ",", name="more"))
 
+    def test_an_early_decimal_point_is_reported_in_a_long_column(self):
+        text = "id;v\n0;0.5\n" + "1;2\n" * 5000 + "3;1.234\n"
+        self.assertIn('"1.234" fits the option, but the earlier cell "0.5"',
+                      self.load("early", text, "--decimal-mark", ","))
+
     def test_a_further_field_of_a_key_and_value_is_reported(self):
         words = [*map(str, self.cluster.kvctl()), "import", "-", "--prefix", "pairs/"]
         lines = '{"key":"a","value":"x"}\n{"key":"b","value":"y","unit":"g"}\n'
@@ -156,8 +196,10 @@ class Cells(unittest.TestCase):
         self.assertEqual(self.row(counts), "1,0,2")
         self.load("empty", text, "--replace", "--quoted-nulls", "no", "--null", "NA")
         self.assertEqual(self.row(counts), "2,1,2")
-        self.assertEqual(self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "csv"),
-                         'id,url,code\n1,"",\n2,,NA\n3,a,""\n')
+        export = self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "csv")
+        self.assertEqual(export, 'id,url,code\n1,"",\n2,,"NA"\n3,a,""\n')
+        self.load("empty", export, "--replace")
+        self.assertEqual(self.row(counts), "2,1,2")
         self.assertIn('"url": "", "code": null',
                       self.cluster.ctl("export", "-", "--prefix", "empty/", "--format", "jsonl"))
 
@@ -184,6 +226,7 @@ class Cells(unittest.TestCase):
                                ("--date-format", "%d.%m.%Y %Z"): 'has the field "%Z"',
                                ("--date-format", "%d.%m.%Y%"): 'has the field "%"',
                                ("--date-format", "%d.%m.%Y %H:%m"): "repeats the field %m",
+                               ("--date-format", "%d.%m.%Y %H:%M %p"): "both %I and %p",
                                ("--decimal-mark", "comma"): "--decimal-mark"}.items():
             self.assertIn(message, self.load("refused", GERMAN, *flags, code=2))
         self.assertIn("apply only to CSV", self.cluster.ctl(

@@ -1,6 +1,7 @@
 #include "client/kvctl/text/table_text.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,26 @@
 #include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
+namespace {
+
+// As JoinCsv, but also quotes the cells that equal a marker.
+std::string JoinQuotingMarkers(std::vector<std::string> cells, const std::vector<size_t>& texts,
+                               const std::vector<std::string>& markers) {
+  auto is_marker = [&markers](const std::string& cell) {
+    return !cell.empty() && std::ranges::count(markers, cell) != 0;
+  };
+  if (markers.empty() || std::ranges::none_of(cells, is_marker)) return JoinCsv(cells, ',', texts);
+  for (size_t i = 0; i < cells.size(); ++i) {
+    std::string& cell = cells[i];
+    if (cell.empty() && !std::ranges::binary_search(texts, i)) continue;
+    const bool marker = is_marker(cell);
+    cell = JoinCsv(std::array{cell});
+    if (marker && !cell.starts_with('"')) cell = absl::StrCat("\"", cell, "\"");
+  }
+  return absl::StrJoin(cells, ",");
+}
+
+}  // namespace
 
 bool IsFormula(std::string_view cell) {
   if (cell.substr(0, 1).find_first_of("=@\t\r") == 0) return true;
@@ -33,8 +54,8 @@ std::string TableText::Row(std::vector<std::string> cells, const std::vector<siz
     ++guarded;
   }
   if (format == RowFormat::kJson) return "{" + absl::StrJoin(cells, ", ") + "}\n";
-  return (format == RowFormat::kCsv ? JoinCsv(cells, ',', texts) : absl::StrJoin(cells, "\t")) +
-         "\n";
+  if (format != RowFormat::kCsv) return absl::StrJoin(cells, "\t") + "\n";
+  return JoinQuotingMarkers(std::move(cells), texts, null_markers) + "\n";
 }
 
 void TableText::SetStoredLayout(const std::vector<std::string>& stored, char stored_delimiter) {

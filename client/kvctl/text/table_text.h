@@ -17,6 +17,8 @@ struct TableText {
   bool guards = true;
   uint64_t guarded = 0;
   std::vector<size_t> places;  // of each column in a stored row; empty: in the order of `columns`
+  // Texts that CSV has in quotes, because an import into the table would otherwise read NULL.
+  std::vector<std::string> null_markers;
 
   // Following rows are stored with this delimiter. Requires: `stored` is a permutation of
   // `columns`.

@@ -12,6 +12,7 @@
 #include "client/lib/kv/leased_rows.h"
 #include "client/tools/file_import/json.h"
 #include "client/tools/tables/descriptors.h"
+#include "client/tools/types/cell_rules.h"
 #include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
@@ -35,6 +36,12 @@ const TablePart& PartOfKey(const std::vector<TablePart>& parts, const std::strin
   return *(std::partition_point(parts.begin() + 1, parts.end(),
                                 [&key](const TablePart& part) { return part.range.start <= key; }) -
            1);
+}
+
+// The null markers that are text if they are quoted. Options of a later version are ignored.
+std::vector<std::string> QuotableMarkers(const TableDescriptor& table) {
+  auto rules = tables::DecodeRules(table.rules);
+  return rules.ok() && rules->quoted_nulls == false ? rules->nulls : std::vector<std::string>();
 }
 
 // Nothing: the values are written as they are.
@@ -90,6 +97,7 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan
     if (table && (part == nullptr || !part->range.Contains(scanner->key()))) {
       part = &PartOfKey(parts, scanner->key());
       table->SetStoredLayout(part->descriptor.layout.columns, part->descriptor.layout.delimiter);
+      table->null_markers = QuotableMarkers(part->descriptor);
     }
     auto lines = table ? table->Rows(value) : ValueLine(args, value);
     if (!lines.ok())

@@ -188,7 +188,10 @@ int ImportRecords(Context& context, ImportArgs& args) {
 constexpr char kWithPrefix[] = "With --prefix";
 
 void AddCellOptions(CLI::App* command, ImportArgs* args) {
-  auto set_mark = [args](const std::string& mark) { args->load.cells.decimal_mark = mark[0]; };
+  auto set_mark = [args](const std::string& mark) {
+    args->load.cells.decimal_mark = mark[0];
+    args->hints.decimal_comma = mark == ",";
+  };
   command
       ->add_option_function<std::string>(
           "--decimal-mark", set_mark,

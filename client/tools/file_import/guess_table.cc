@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/file_import/shape.h"
+#include "client/tools/types/local_forms.h"
 
 namespace kvd::files {
 namespace {
@@ -97,8 +98,19 @@ int HeaderEvidence(std::span<const SampledRow> rows) {
   return evidence;
 }
 
+// Whether each line with a comma is a single number, such as 1,5.
+bool HasOnlyDecimalCommas(const Lines& lines, const Shape& shape) {
+  for (size_t at = shape.skip; at < lines.size(); ++at) {
+    std::string_view line = lines[at].substr(0, lines[at].find_last_not_of(" \r\n") + 1);
+    if (line.find(',') != line.npos && !IsComment(shape, at, lines[at]) &&
+        !tables::StandardNumber(line, ','))
+      return false;
+  }
+  return true;
+}
+
 // The one that splits most rows alike. The comma is last: it is common within fields.
-char GuessDelimiter(const Lines& lines, Shape shape) {
+char GuessDelimiter(const Lines& lines, const Hints& hints, Shape shape) {
   char best = ',';
   size_t most = 0;
   shape.dialect.trims = true;
@@ -113,7 +125,7 @@ char GuessDelimiter(const Lines& lines, Shape shape) {
     most = sample.of_width;
     best = delimiter;
   }
-  return best;
+  return best == ',' && hints.decimal_comma && HasOnlyDecimalCommas(lines, shape) ? ';' : best;
 }
 
 // Chooses backslash escapes, or no quoting, where RFC 4180 does not fit. Gives the sample.
@@ -178,7 +190,7 @@ void GuessDialect(const Lines& lines, const Hints& hints, Shape* shape) {
   if (declared) ++shape->skip;
   dialect.delimiter = hints.delimiter.value_or(hints.format == "tsv" ? '\t'
                                                : declared            ? first[4]
-                                                          : GuessDelimiter(lines, *shape));
+                                                          : GuessDelimiter(lines, hints, *shape));
   Sample sample = GuessQuoting(lines, hints, shape);
   if (shape->comments && !hints.comments) GuessComments(lines, sample, shape);
   if (sample.rows.empty()) return;

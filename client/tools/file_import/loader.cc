@@ -143,18 +143,6 @@ absl::Status Loader::Align(const NamedPath& source, Shape* shape) {
   return absl::OkStatus();
 }
 
-absl::Status Loader::BeginCells(const Shape& shape) {
-  auto stored = tables::DecodeRules(table_.rules());
-  if (!stored.ok()) return stored.status();
-  const tables::CellRules inherited = tables::InheritRules(*stored, &options_.cells);
-  if (!inherited.empty()) {
-    options_.note("using the options of the table's first import: " +
-                  tables::DescribeRules(tables::EncodeRules(inherited)));
-  }
-  cells_.emplace(options_.cells, LayoutOf(shape), table_.KnownTypes());
-  return absl::OkStatus();
-}
-
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (shape.kind != Shape::Kind::kTable && !options_.cells.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -178,9 +166,12 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   auto replaced = ReplacedBy(source.name, shape);
   if (!replaced.ok()) return replaced.status();
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
-  if (status.ok() && !cells_ && shape.kind == Shape::Kind::kTable) status = BeginCells(shape);
   if (!status.ok()) return status;
-  if (const std::string* value = FindValue(shape.header, options_.cells)) {
+  if (!cells_ && shape.kind == Shape::Kind::kTable) {
+    std::ranges::for_each(table_.rules().Notes(), options_.note);
+    cells_.emplace(table_.rules().all, LayoutOf(shape), table_.KnownTypes());
+  }
+  if (const std::string* value = FindValue(shape.header, table_.rules().all)) {
     options_.note(absl::StrCat(source.path, ": warning: the header has the null marker or date ",
                                Printable(*value), ": pass --header no if this line is a row"));
   }
@@ -283,7 +274,7 @@ std::string_view Loader::MakeRow(const std::string& name, const Shape& shape, Fi
     bool plain = !record->plain.empty() && *delimiter == shape.dialect.delimiter;
     if (!plain) record->text = JoinCsv(record->cells, *delimiter, record->quoted);
     // JoinCsv would quote a single cell that is NULL.
-    if (!plain && !options_.cells.empty() && record->text == R"("")" && record->quoted.empty())
+    if (!plain && !table_.rules().all.empty() && record->text == R"("")" && record->quoted.empty())
       record->text.clear();
     value = plain ? record->plain : record->text;
   }

@@ -39,7 +39,7 @@ class Loader {
         options_(std::move(options)),
         writer_(client),
         table_(client, options_.prefix, change != nullptr ? &change->edits() : nullptr,
-               options_.types, tables::EncodeRules(options_.cells)) {}
+               options_.types, options_.cells) {}
 
   absl::Status Load(const NamedPath& source, RecordFile* file);
   // Waits until all is stored.
@@ -64,8 +64,6 @@ class Loader {
   uint64_t repeated_keys() const { return seen_.repeats(); }
 
  private:
-  // Sets cells_. Options that the import does not set are taken from the table's rules.
-  absl::Status BeginCells(const Shape& shape);
   // Gives `shape` the table's columns, and sets alignment_.
   absl::Status Align(const NamedPath& source, Shape* shape);
   absl::Status Prepare(const NamedPath& source, const Shape& shape);

@@ -23,6 +23,7 @@ struct Hints {
   bool ragged = false;
   bool empty_rows = false;
   std::string records;  // the JSON array that holds the records: a.b, or a JSON pointer
+  bool decimal_comma = false;
 };
 
 struct Shape {

@@ -5,29 +5,12 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/tools/types/cell_rules.h"
 #include "client/tools/types/column_alignment.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 namespace {
-
-// All are encoded. An option of `own` takes precedence.
-absl::StatusOr<std::string> MergeRules(std::string_view stored, std::string_view own,
-                                       const TableLayout& file) {
-  auto inherited = DecodeRules(stored);
-  if (!inherited.ok()) return inherited.status();
-  auto rules = DecodeRules(own);
-  if (!rules.ok()) return rules.status();
-  // A comma-separated file usually has decimal points, as the table's own export does.
-  if (InheritRules(*inherited, &*rules).decimal_mark == ',' && file.delimiter == ',') {
-    return absl::FailedPreconditionError(
-        "the table was imported with decimal commas, but this file has commas as delimiters: "
-        "pass --decimal-mark . or --decimal-mark , to state how it writes numbers");
-  }
-  return EncodeRules(*rules);
-}
 
 absl::Status OtherLayoutError(const TableLayout& layout, const std::string& prefix,
                               const TableLayout& present) {
@@ -102,6 +85,7 @@ absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& 
     return BeginTable(layout, replaced);
   }
   if (!HasSameColumns(layout, layout_)) return OtherLayoutError(layout, prefix_, layout_);
+  if (absl::Status fits = rules_.CheckDelimiter(layout.delimiter); !fits.ok()) return fits;
   if (marked_) {
     absl::Status moved = Update(prefix_, [&](std::optional<TableDescriptor> now) {
       if (!now) now = {layout_, {}};
@@ -132,12 +116,12 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
   TableLayout chosen = joins ? present : layout;
   // Like the types, the rules outlive the table's rows.
   if (table != nullptr && HasSameColumns(layout, table->second.layout)) {
-    auto merged = MergeRules(table->second.rules, rules_, layout);
-    if (!merged.ok()) return merged.status();
-    rules_ = joins ? table->second.rules : *std::move(merged);
-  } else if (joins) {
-    rules_ = table->second.rules;
+    auto stored = DecodeRules(table->second.rules);
+    if (!stored.ok()) return stored.status();
+    rules_ = InheritRules(*stored, rules_.all);
+    if (absl::Status fits = rules_.CheckDelimiter(layout.delimiter); !fits.ok()) return fits;
   }
+  stored_rules_ = joins ? table->second.rules : EncodeRules(rules_.all);
   bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());
   auto types = PlanTypes(marks ? prefix_ : table->first, chosen, *keeps_rows, replaced.has_value());
   absl::Status status = types.status();
@@ -180,7 +164,7 @@ absl::Status TableImport::Mark(const TableLayout& layout, const std::vector<Colu
     // Types that have changed since they were read cover the rows of a concurrent import.
     bool newer = now && now->layout == layout &&
                  (read == catalog_.end() || read->second.types != now->types);
-    if (!now || !keeps_rows) now = {layout, {}, newer ? now->types : types, rules_};
+    if (!now || !keeps_rows) now = {layout, {}, newer ? now->types : types, stored_rules_};
     now->layout = layout;
     marked_before_ = !now->pending.insert(operation_).second;
     return now;

@@ -13,6 +13,7 @@
 
 #include "client/tools/tables/pending_edits.h"
 #include "client/tools/tables/table_types.h"
+#include "client/tools/types/cell_rules.h"
 
 namespace kvd::tables {
 
@@ -21,12 +22,12 @@ class TableImport {
   // With `edits`, changes are recorded there instead of being written. Both pointers outlive it.
   // `declarations` come from ParseDeclarations. `rules` are stored if the import creates the table.
   TableImport(Client* client, std::string prefix, PendingEdits* edits = nullptr,
-              std::vector<ColumnType> declarations = {}, std::string rules = {})
+              std::vector<ColumnType> declarations = {}, CellRules rules = {})
       : client_(client),
         edits_(edits),
         prefix_(std::move(prefix)),
         declarations_(std::move(declarations)),
-        rules_(std::move(rules)) {}
+        rules_{.all = std::move(rules)} {}
 
   // Extends the table at the prefix, if there is one, by the `wanted` columns that it lacks, and
   // returns all columns. Names match in any case. Call it before the first file.
@@ -52,8 +53,8 @@ class TableImport {
   // The types that the declarations and the kept rows give to columns. Call it before the first
   // row.
   std::vector<ColumnType> KnownTypes() const;
-  // TableDescriptor::rules of the table. Requires: BeginFile has succeeded.
-  const std::string& rules() const { return rules_; }
+  // Includes the table's options once BeginFile has succeeded.
+  const ImportRules& rules() const { return rules_; }
   bool marked() const { return marked_; }
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const;
@@ -84,7 +85,8 @@ class TableImport {
   PendingEdits* const edits_;
   const std::string prefix_;
   std::vector<ColumnType> declarations_;
-  std::string rules_;
+  ImportRules rules_;
+  std::string stored_rules_;  // TableDescriptor::rules, if the import writes a new descriptor
   std::optional<TableTypes> own_types_;  // of the table that has the prefix; nothing for text
   std::map<std::string, TableTypes> types_below_;
   TableLayout layout_;     // empty before the first file

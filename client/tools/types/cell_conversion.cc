@@ -1,5 +1,7 @@
 #include "client/tools/types/cell_conversion.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +11,14 @@
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
+namespace {
+
+bool IsIpv4Address(const std::string& cell) {
+  in_addr address{};
+  return inet_pton(AF_INET, cell.c_str(), &address) == 1;
+}
+
+}  // namespace
 
 CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& columns,
                                const std::vector<ColumnType>& known)
@@ -24,6 +34,7 @@ CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& 
                      : time && !rules_.time_formats.empty() ? Reading::kTimes
                                                             : Reading::kUnchanged;
     column.declared = type->declared;
+    column.addresses = false;
     if (type->type == "text" && !type->declared)
       column.obstacle = "the table stores it as text; drop the table, and import its files again";
   }
@@ -57,9 +68,14 @@ std::optional<std::string> CellConversion::StandardTime(const std::string& cell)
 
 void CellConversion::ExamineUnchanged(Column* column, const std::string& cell) const {
   constexpr int kExaminedMax = 100;
-  if (!column->missed.empty() || column->examined == kExaminedMax) return;
-  ++column->examined;
-  std::optional<std::string> standard = StandardTime(cell);
+  if (!column->missed.empty()) return;
+  std::optional<std::string> standard;
+  if (column->examined < kExaminedMax) {
+    ++column->examined;
+    standard = StandardTime(cell);
+  } else if (!column->numeric) {
+    return;
+  }
   if (!standard && rules_.decimal_mark) standard = StandardNumber(cell, *rules_.decimal_mark);
   if (standard && *standard != cell) column->missed = cell;
 }
@@ -77,6 +93,7 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
     if (column->example.empty())
       column->example = absl::StrCat(Printable(*cell), " is ", *standard);
     column->reading = reading;
+    column->addresses = column->addresses && IsIpv4Address(*cell);
     *cell = *std::move(standard);
     return true;
   }
@@ -89,6 +106,7 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   if (numbers ? unmarked : iso || (column->reading == Reading::kOpen && unmarked)) return false;
   if (column->reading == Reading::kOpen) {
     column->reading = Reading::kUnchanged;
+    column->numeric = kind == CellKind::kDecimal;
     column->obstacle = absl::StrCat("the earlier cell ", Printable(*cell),
                                     " does not; correct that cell, or name it with --null");
     return false;
@@ -107,6 +125,11 @@ std::vector<std::string> CellConversion::Notes() const {
     if (!column.example.empty())
       notes.push_back(
           absl::StrCat("column ", Printable(column.name), " is converted: ", column.example));
+    if (!column.example.empty() && column.addresses) {
+      notes.push_back(absl::StrCat("warning: column ", Printable(column.name),
+                                   " may hold IP addresses: import with --type ",
+                                   Printable(column.name + "=text"), " to keep them"));
+    }
     if (column.missed.empty()) continue;
     notes.push_back(absl::StrCat("warning: column ", Printable(column.name),
                                  " is not converted: ", Printable(column.missed),

@@ -33,10 +33,12 @@ class CellConversion {
     std::string name;
     Reading reading = Reading::kOpen;
     bool declared = false;
-    std::string example;   // the first conversion; empty: there was none
-    std::string obstacle;  // why the column is kUnchanged; empty: the user has chosen that
-    std::string missed;    // a cell that the obstacle has kept from its conversion
-    int examined = 0;      // cells, in the search for `missed`
+    std::string example;    // the first conversion; empty: there was none
+    std::string obstacle;   // why the column is kUnchanged; empty: the user has chosen that
+    std::string missed;     // a cell that the obstacle has kept from its conversion
+    int examined = 0;       // cells, in the search for `missed`
+    bool numeric = false;   // the obstacle is a number, so a missed cell would get a wrong value
+    bool addresses = true;  // all converted cells may be IPv4 addresses
   };
 
   std::optional<std::string> StandardTime(const std::string& cell) const;

@@ -1,5 +1,7 @@
 #include "client/tools/types/cell_rules.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -59,14 +61,42 @@ std::string DescribeRules(std::string_view encoded) {
   return flags;
 }
 
-CellRules InheritRules(const CellRules& table, CellRules* rules) {
-  CellRules inherited;
-  if (rules->nulls.empty()) inherited.nulls = rules->nulls = table.nulls;
-  if (!rules->quoted_nulls) inherited.quoted_nulls = rules->quoted_nulls = table.quoted_nulls;
-  if (!rules->decimal_mark) inherited.decimal_mark = rules->decimal_mark = table.decimal_mark;
-  if (rules->time_formats.empty())
-    inherited.time_formats = rules->time_formats = table.time_formats;
-  return inherited;
+absl::Status ImportRules::CheckDelimiter(char delimiter) const {
+  // A comma-separated file usually has decimal points, as the table's own export does.
+  if (inherited.decimal_mark != ',' || delimiter != ',') return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the table was imported with decimal commas, but this file has commas as delimiters: "
+      "pass --decimal-mark . or --decimal-mark , to state how it writes numbers");
+}
+
+std::vector<std::string> ImportRules::Notes() const {
+  std::vector<std::string> notes;
+  if (!inherited.empty()) {
+    notes.push_back("using the options of the table's first import: " +
+                    DescribeRules(EncodeRules(inherited)));
+  }
+  if (!dropped_nulls.empty()) {
+    notes.push_back(absl::StrCat("warning: this import's --null replaces the table's markers: add ",
+                                 DescribeRules(EncodeRules({.nulls = dropped_nulls})),
+                                 " if the file uses them too"));
+  }
+  return notes;
+}
+
+ImportRules InheritRules(const CellRules& table, CellRules own) {
+  ImportRules rules{.all = std::move(own)};
+  CellRules &all = rules.all, &inherited = rules.inherited;
+  if (all.nulls.empty()) inherited.nulls = all.nulls = table.nulls;
+  if (!all.quoted_nulls) inherited.quoted_nulls = all.quoted_nulls = table.quoted_nulls;
+  if (!all.decimal_mark) inherited.decimal_mark = all.decimal_mark = table.decimal_mark;
+  if (all.time_formats.empty()) inherited.time_formats = all.time_formats = table.time_formats;
+  // With --null '', the user has switched the table's markers off.
+  if (std::ranges::count(all.nulls, "") != 0) return rules;
+  std::ranges::copy_if(table.nulls, std::back_inserter(rules.dropped_nulls),
+                       [&all](const std::string& marker) {
+                         return !marker.empty() && std::ranges::count(all.nulls, marker) == 0;
+                       });
+  return rules;
 }
 
 }  // namespace kvd::tables

@@ -32,7 +32,19 @@ absl::StatusOr<CellRules> DecodeRules(std::string_view encoded);
 // As flags: --null "N/A" --decimal-mark ",".
 std::string DescribeRules(std::string_view encoded);
 
-// Sets the options that `rules` lacks to those of `table`, and returns these options.
-CellRules InheritRules(const CellRules& table, CellRules* rules);
+// The options of an import, together with those that it takes from its table.
+struct ImportRules {
+  CellRules all;
+  CellRules inherited;
+  std::vector<std::string> dropped_nulls;  // the table's markers that the import's own replace
+
+  // FAILED_PRECONDITION if a file with this delimiter may not use the inherited options.
+  absl::Status CheckDelimiter(char delimiter) const;
+  // Lines for the user.
+  std::vector<std::string> Notes() const;
+};
+
+// An option of `own` takes precedence.
+ImportRules InheritRules(const CellRules& table, CellRules own);
 
 }  // namespace kvd::tables

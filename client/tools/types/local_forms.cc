@@ -25,18 +25,20 @@ size_t MoveDigits(std::string_view* text, std::string* out) {
   return count;
 }
 
-// False unless the last group has three digits, and the others two or three (India has two).
+// False unless the groups have three digits, or are India's 12,34,567.
 bool MoveGroupedDigits(std::string_view* text, std::string_view other_mark, std::string* out) {
   size_t digits = MoveDigits(text, out);
   for (std::string_view separator : std::initializer_list<std::string_view>{
            other_mark, " ", "'", "\u00a0", "\u202f", "\u2019"}) {
     if (!text->starts_with(separator)) continue;
     if (digits == 0 || digits > 3) return false;
+    bool pairs = separator == "," && digits < 3, triples = true;
     while (TakePrefix(text, separator)) {
       digits = MoveDigits(text, out);
-      if (digits < 2 || digits > 3) return false;
+      triples = triples && digits == 3;
+      pairs = pairs && digits == (text->starts_with(separator) ? 2 : 3);
     }
-    return digits == 3;
+    return triples || pairs;
   }
   return true;
 }
@@ -81,8 +83,11 @@ absl::StatusOr<TimeFormat> TimeFormat::Parse(const std::string& text) {
                                                    "; %m is the month, and %M the minute"));
   }
   auto has = [&](const char* any) { return fields.find_first_of(any) != fields.npos; };
-  if (!has("Yy") || !has("mbB") || !has("de") || has("I") != has("p") ||
-      (has("MSz") && !has("HI"))) {
+  if (has("I") != has("p")) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        Printable(text), " needs both %I and %p for a 12-hour time, or %H without %p"));
+  }
+  if (!has("Yy") || !has("mbB") || !has("de") || (has("MSz") && !has("HI"))) {
     return absl::InvalidArgumentError(absl::StrCat(
         Printable(text),
         " needs a year, a month and a day, as in %d.%m.%Y; a time needs %H, or %I and %p"));
