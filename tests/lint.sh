@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
 show_help "${1:-}"
 # A commit of main that has passed the step tidy. Without it a new machine takes an hour for that step.
-tidied=631b140f
+tidied=05d51f87
 build=.build/tests
 
 step_format() {
