@@ -68,8 +68,8 @@ class Secrets(TargetTest):
                 setattr(s3, attribute, valid)
         self.use_keys(self.key[:-1])
         collect()
-        files = {str(file): file for file in source.home.rglob("*") if file.name != "RESERVE"}
         source.stop(1)
+        files = {str(file): file for file in source.home.rglob("*") if file.name != "RESERVE"}
         contents = {name: file.read_bytes() for name, file in files.items() if file.is_file()}
         self.use_keys(self.key)
         source.start(1)

@@ -178,7 +178,9 @@ class LocalFolder(Target):
         self.path = path
 
     def __iter__(self):
-        return (str(file.relative_to(self.path)) for file in self.path.rglob("*") if file.is_file())
+        # Unlike Path.rglob, os.walk skips a directory that a store deletes meanwhile.
+        return (os.path.relpath(f"{folder}/{name}", self.path)
+                for folder, _, names in os.walk(self.path) for name in names)
 
     def __getitem__(self, name):
         return (self.path / name).read_bytes()
