@@ -109,6 +109,15 @@ void StoreJobs::Collect(service::Metrics* metrics) const {
   metrics->Set("kvd_job_pressure",
                "How strongly task attempts are throttled in favour of requests, 0 to 1",
                pressure_.value());
+  const jobs::InputBytes& input = local_->input_bytes();
+  for (const auto& [source, bytes] :
+       {std::pair("local", input.local.load()), std::pair("remote", input.remote.load()),
+        std::pair("scan", input.scan.load())}) {
+    metrics->SetTotal("kvd_job_input_bytes_total",
+                      "Input that job tasks read on this store, by source: a local replica, a "
+                      "remote replica, or a scan on the leader",
+                      static_cast<double>(bytes), {{"source", source}});
+  }
   const node::JobsRole* role = environment_.node->jobs();
   if (role == nullptr || !role->ready()) return;
   for (jobs::JobState state :

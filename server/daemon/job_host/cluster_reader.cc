@@ -1,5 +1,7 @@
 #include "server/daemon/job_host/cluster_reader.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "proto/types/own_keys.h"
 #include "server/daemon/job_host/ask.h"
@@ -36,6 +38,7 @@ class ClusterReader::Batch {
     key.copy(at, key.size());
     value.copy(at + key.size(), value.size());
     used_ += size;
+    uncounted_ += size;
     temporary_ += temporary ? 1 : 0;
     mapreduce::Record& record = records_.emplace_back();
     record.key = {at, key.size()};
@@ -43,6 +46,8 @@ class ClusterReader::Batch {
     return true;
   }
   const absl::Status& status() const { return status_; }
+  // Bytes of the rows that were added since the last call.
+  uint64_t TakeAddedBytes() { return std::exchange(uncounted_, 0); }
 
   absl::Status Give() {
     if (records_.empty()) return absl::OkStatus();
@@ -61,6 +66,7 @@ class ClusterReader::Batch {
   uint64_t temporary_ = 0;                              // among records_
   std::string bytes_ = std::string(kBatchBytes, '\0');  // grows for a larger row
   size_t used_ = 0;
+  uint64_t uncounted_ = 0;
   std::vector<mapreduce::Record> records_;
 };
 
@@ -68,6 +74,7 @@ absl::StatusOr<std::string> ClusterReader::ReadLocal(const LocalInput::Snapshot&
                                                      const std::atomic<bool>& cancelled,
                                                      Batch* batch) {
   auto end = local_.Scan(snapshot, /*versions_max=*/0, cancelled, std::ref(*batch));
+  input_bytes_.local += batch->TakeAddedBytes();
   if (!batch->status().ok()) return batch->status();
   return end;
 }
@@ -96,6 +103,7 @@ absl::StatusOr<std::string> ClusterReader::ReadRemote(const KeyRange& range, Tim
     const bool more = page->more() && !snapshot->has_value();
     if (more) next = FetchPage(left, at);
     if (absl::Status read = VisitRows(*page, std::ref(*batch)); !read.ok()) return read;
+    input_bytes_.remote += batch->TakeAddedBytes();
     if (!batch->status().ok()) return batch->status();
     if (!more) return left.start;
   }
@@ -140,6 +148,7 @@ absl::StatusOr<std::string> ClusterReader::ScanShard(const KeyRange& range, Time
   request.mutable_read()->set_timestamp(at.value());
   request.set_page_bytes(kScanPageBytes);
   absl::Status read = ReadPages(request, cancelled, batch);
+  input_bytes_.scan += batch->TakeAddedBytes();
   if (!read.ok()) return read;
   return end;
 }

@@ -2,6 +2,8 @@
 // files of other stores.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 
 #include "mapreduce/runner/cluster_data.h"
@@ -10,6 +12,13 @@
 #include "server/node/node.h"
 
 namespace kvd::jobs {
+
+// Bytes of the keys and values that attempts have read, by source.
+struct InputBytes {
+  std::atomic<uint64_t> local{0};
+  std::atomic<uint64_t> remote{0};
+  std::atomic<uint64_t> scan{0};
+};
 
 class ClusterReader : public ClusterData {
  public:
@@ -21,6 +30,7 @@ class ClusterReader : public ClusterData {
         remote_(std::make_shared<RemoteInput>(loop, node, self)) {}
 
   LocalInput& local() { return local_; }
+  const InputBytes& input_bytes() const { return input_bytes_; }
 
   absl::Status Read(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
                     const RowSink& sink) override;
@@ -51,6 +61,7 @@ class ClusterReader : public ClusterData {
   node::Node* const node_;
   LocalInput local_;
   const std::shared_ptr<RemoteInput> remote_;
+  InputBytes input_bytes_;
 };
 
 }  // namespace kvd::jobs

@@ -45,6 +45,8 @@ class LocalJobs : public node::JobStore {
   void DryRun(const JobSpec& spec, uint32_t records, Done<v1::DryRunResponse> done) override;
   std::vector<std::string> NativeWorkers() const override { return native_; }
 
+  const InputBytes& input_bytes() const { return reader_.input_bytes(); }
+
   // How much the foreground suffers, 0 to 1: attempts make room.
   void SetPressure(double pressure) { runner_->SetPressure(pressure); }
   void SetDiskRoom(int64_t bytes) { runner_->SetDiskRoom(bytes); }
