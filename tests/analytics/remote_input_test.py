@@ -1,4 +1,5 @@
 """A store without replicas reads the input of its tasks from other stores."""
+import collections
 import json
 import re
 import signal
@@ -59,22 +60,26 @@ class RemoteInput(unittest.TestCase):
                 if (attempt["phase"], int(attempt["store_id"]), attempt["state"])
                 == ("MAP", READER, "DONE")}
 
-    def count_words_without_scans(self):
-        """On an overloaded machine, pages time out and the reader falls back on scans."""
-        def scans():
-            pages = "".join(self.stores.page(n, "metrics") for n in self.stores.processes)
-            return re.findall(r'^kvd_requests_total\S*"scan"\S* \S+$', pages, re.M)
-        before, tasks = scans(), self.count_words()
-        self.assertTrue(before)
-        return tasks if scans() == before else set()
+    def input_bytes(self):
+        found = re.findall(r'^kvd_job_input_bytes_total{source="(\w+)"} (\S+)',
+                           self.stores.page(READER, "metrics"), re.M)
+        return collections.Counter({source: float(total) for source, total in found})
 
-    def await_remote_tasks(self, count):
+    def await_remote_tasks(self):
+        """Repeats the job until the reader has read each of REMOTE_TASKS in pages. The order of the
+        polls decides which tasks it gets, and a page that times out leads to a scan."""
         left = set(REMOTE_TASKS)
-        until(lambda: left.difference_update(count()) or not left, 240)
+
+        def count():
+            before, tasks = self.input_bytes(), self.count_words()
+            if (self.input_bytes() - before).keys() == {"remote"}:
+                left.difference_update(tasks)
+            return not left
+        until(count, 240)
 
     def test_replicas_serve_the_rows_also_while_one_is_frozen(self):
-        self.await_remote_tasks(self.count_words_without_scans)
+        self.await_remote_tasks()
         leaders = {int(one["leader_store_id"])
                    for one in self.stores.json("group", "list")[0]["groups"]}
         self.stores.processes[max({1, 2, 3} - leaders)].send_signal(signal.SIGSTOP)
-        self.await_remote_tasks(self.count_words)
+        self.await_remote_tasks()
