@@ -113,6 +113,17 @@ class Cells(unittest.TestCase):
         self.load("again", export, "--key", "id", "--decimal-mark", ".")
         self.assertEqual(self.row("SELECT w FROM again"), "1.250")
 
+    def test_an_inherited_decimal_mark_that_no_number_confirms_is_reported(self):
+        for n, (mark, other) in enumerate([",.", ".,"]):
+            table, doubtful = f"unconfirmed{n}", f"id;w\n2;7\n3;1{other}250\n"
+            self.load(table, f"id;w\n1;1{mark}5\n", "--decimal-mark", mark)
+            self.assertIn(f"import with --decimal-mark {other} if",
+                          self.load(table, doubtful, name="doubtful"))
+            for name, (row, *flags) in {"mark": [f"4;2{mark}5\n"],
+                                        "groups": [f"4;2{other}000{other}000\n"],
+                                        "stated": ["", "--decimal-mark", mark]}.items():
+                self.assertNotIn("warning", self.load(table, doubtful + row, *flags, name=name))
+
     def test_a_later_file_does_not_inherit_the_decimal_comma_either(self):
         self.load("later", "id;w\n1;1,250\n", "--decimal-mark", ",")
         files = [self.cluster.home / "semicolons.csv", self.cluster.home / "commas.csv"]

@@ -169,7 +169,7 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (!status.ok()) return status;
   if (!cells_ && shape.kind == Shape::Kind::kTable) {
     std::ranges::for_each(table_.rules().Notes(), options_.note);
-    cells_.emplace(table_.rules().all, LayoutOf(shape), table_.KnownTypes());
+    cells_.emplace(table_.rules(), LayoutOf(shape), table_.KnownTypes());
   }
   if (const std::string* value = FindValue(shape.header, table_.rules().all)) {
     options_.note(absl::StrCat(source.path, ": warning: the header has the null marker or date ",

@@ -80,13 +80,24 @@ void CellConversion::ExamineUnchanged(Column* column, const std::string& cell) c
   if (standard && *standard != cell) column->missed = cell;
 }
 
-bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string* fault) const {
+void CellConversion::ExamineMark(const std::string& number) {
+  if (number.find_first_of(".,") == number.npos) return;
+  const char other = rules_.decimal_mark == ',' ? '.' : ',';
+  if (number.find(other) == number.npos || !StandardNumber(number, other)) {
+    mark_confirmed_ = true;
+  } else if (ambiguous_.empty()) {
+    ambiguous_ = number;
+  }
+}
+
+bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string* fault) {
   Reading reading = Reading::kTimes;
   std::optional<std::string> standard;
   if (column->reading != Reading::kNumbers) standard = StandardTime(*cell);
   if (!standard && column->reading != Reading::kTimes && rules_.decimal_mark) {
     standard = StandardNumber(*cell, *rules_.decimal_mark);
     reading = Reading::kNumbers;
+    if (standard && !mark_confirmed_) ExamineMark(*cell);
   }
   if (standard) {
     if (*standard == *cell) return false;

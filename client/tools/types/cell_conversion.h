@@ -26,6 +26,9 @@ class CellConversion {
                std::string* fault);
   // Lines for the user that name the converted columns, and those that could not be converted.
   std::vector<std::string> Notes() const;
+  // A cell such as 1.250 that is a number with either decimal mark, and was read as an integer.
+  // Empty if there was none, or if a number has shown that the file uses the rules' mark.
+  std::string UnconfirmedCell() const { return mark_confirmed_ ? "" : ambiguous_; }
 
  private:
   enum class Reading { kOpen, kNumbers, kTimes, kUnchanged };
@@ -43,10 +46,13 @@ class CellConversion {
 
   std::optional<std::string> StandardTime(const std::string& cell) const;
   void ExamineUnchanged(Column* column, const std::string& cell) const;
-  bool ConvertCell(Column* column, std::string* cell, std::string* fault) const;
+  bool ConvertCell(Column* column, std::string* cell, std::string* fault);
+  void ExamineMark(const std::string& number);
 
   const CellRules rules_;
   std::vector<Column> columns_;
+  bool mark_confirmed_ = false;
+  std::string ambiguous_;
 };
 
 }  // namespace kvd::tables

@@ -3,13 +3,18 @@
 #include <algorithm>
 #include <iterator>
 
+#include "absl/strings/str_cat.h"
 #include "client/tools/types/declarations.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
 
-CellReading::CellReading(const CellRules& rules, const TableLayout& layout,
+CellReading::CellReading(const ImportRules& rules, const TableLayout& layout,
                          const std::vector<ColumnType>& known)
-    : rules_(rules), delimiter_(layout.delimiter), conversion_(rules, layout.columns, known) {
+    : rules_(rules.all),
+      inherits_mark_(rules.inherited.decimal_mark.has_value()),
+      delimiter_(layout.delimiter),
+      conversion_(rules.all, layout.columns, known) {
   using enum ColumnDoubts::Known;
   for (const std::string& name : layout.columns) {
     const ColumnType* type = FindColumn(known, name);
@@ -37,6 +42,12 @@ bool CellReading::Read(std::vector<std::string>* cells, std::vector<size_t>* quo
 
 std::vector<std::string> CellReading::Notes() const {
   std::vector<std::string> notes = conversion_.Notes();
+  if (const std::string cell = conversion_.UnconfirmedCell(); inherits_mark_ && !cell.empty()) {
+    notes.push_back(absl::StrCat(
+        "warning: ", Printable(cell),
+        " is read as an integer, by the table's decimal mark: import with --decimal-mark ",
+        rules_.decimal_mark == ',' ? "." : ",", " if it has decimals"));
+  }
   const bool commas_likely =
       !rules_.decimal_mark &&
       (std::ranges::any_of(doubts_, &ColumnDoubts::has_decimal_comma) ||

@@ -13,7 +13,7 @@ namespace kvd::tables {
 class CellReading {
  public:
   // `known`: see CellConversion.
-  CellReading(const CellRules& rules, const TableLayout& layout,
+  CellReading(const ImportRules& rules, const TableLayout& layout,
               const std::vector<ColumnType>& known);
 
   // As CellConversion::Convert. Afterwards `*quoted` has the cells that are never NULL, for
@@ -25,6 +25,7 @@ class CellReading {
 
  private:
   const CellRules rules_;
+  const bool inherits_mark_;
   const char delimiter_;
   CellConversion conversion_;
   std::vector<ColumnDoubts> doubts_;
