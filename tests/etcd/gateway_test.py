@@ -251,6 +251,21 @@ class Quorum(unittest.TestCase):
             "grpc_code": 14, "http_code": 503, "message": "etcdserver: no leader",
             "http_status": "Service Unavailable"})
 
+    def test_status_reports_a_replica_that_lacks_an_acknowledged_write(self):
+        cluster = self.enterContext(EtcdStores(3))
+        leader = until(lambda: int(cluster.endpoint().call("maintenance/status").get("leader", 0)))
+        follower = leader % 3 + 1
+        kvd = cluster.endpoint(follower)
+        revision = kvd.call("kv/put", **KEY)["header"]["revision"]
+        until(lambda: kvd.call("maintenance/status")["header"]["revision"] == revision)
+        # The follower usually learns of the commit only from the next heartbeat.
+        kvd.call("kv/put", **KEY)
+        for n in (leader, follower % 3 + 1):
+            cluster.kill(n)
+        status = until(lambda: "errors" in (now := kvd.call("maintenance/status")) and now)
+        self.assertEqual(status["errors"], ["etcdserver: no leader"])
+        self.assertGreaterEqual(int(status["header"]["revision"]), int(revision))
+
 
 class Tls(unittest.TestCase):
     def setUp(self):

@@ -41,6 +41,8 @@ void ListMembers(const StorePort* store, const ExchangePtr& x) {
   x->Answer(&response);
 }
 
+// Describes the store's own replica, as etcd does, also if it lags or has no leader. A follower
+// acknowledges writes before it applies them, so the read waits briefly for the known revision.
 void TellStatus(const StorePort* store, const ExchangePtr& x) {
   wire::EtcdQuery query;
   query.set_size(true);
@@ -63,7 +65,8 @@ void TellStatus(const StorePort* store, const ExchangePtr& x) {
     }
     x->Answer(&response, now.revision());
   };
-  x->api().client().Read(std::move(query), Freshness::kStale, OrEnd(x, answer));
+  x->api().client().Read(std::move(query), Freshness::kStale, OrEnd(x, answer),
+                         x->api().view().revision);
 }
 
 // The one alarm follows the store's disk and the quota. It cannot be raised or cleared manually.
