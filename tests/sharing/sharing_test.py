@@ -122,7 +122,8 @@ class Sharing(unittest.TestCase):
             writer.call("KV.Put", key=b"w", value=value)
         writer.call("KV.Put", key=b"x", value=b"small")
         self.assertEqual(next(small).events[0].kv.value, b"small")
-        self.assertLess(self.owner("ann").memory_bytes, 64 << 20)
+        # The loop has 32 MiB of buffers. The streams take 3 MiB, and their share is 4 MiB.
+        self.assertLess(self.owner("ann").memory_bytes, 16 << 20)
 
         def follow(watch):
             seen = []

@@ -10,11 +10,22 @@ namespace {
 
 // Watches that read their own range at a time.
 size_t ReadingWatchesMax() { return Budget<size_t>(16, 2); }
+// No further read reserves room while the reservations have this size. It bounds the amount by
+// which an owner can exceed its stream memory.
+constexpr size_t kReservedBytesMax = 512 << 10;
 constexpr Duration kFetchPause = milliseconds(100);
 
 KeyRange RangeOf(const Watch& watch) {
   if (watch.range_end.empty()) return {watch.key, watch.key + '\0'};
   return {watch.key, watch.range_end == std::string(1, '\0') ? "" : watch.range_end};
+}
+
+size_t BytesOfEvents(const Events& events) {
+  size_t bytes = 0;
+  for (const mvccpb::Event* event : events)
+    bytes +=
+        event->kv().key().size() + event->kv().value().size() + event->prev_kv().value().size();
+  return bytes;
 }
 
 }  // namespace
@@ -45,10 +56,7 @@ void WatchHub::Place(WatchId id, Entry* entry, int64_t revision) {
 
 bool WatchHub::HasRoomFor(const Events& events, Entry* entry) {
   if (!entry->watch.has_room || events.empty()) return true;
-  size_t bytes = 0;
-  for (const mvccpb::Event* event : events)
-    bytes +=
-        event->kv().key().size() + event->kv().value().size() + event->prev_kv().value().size();
+  const size_t bytes = BytesOfEvents(events);
   bool has_room = entry->watch.has_room(bytes);
   entry->due_bytes = has_room ? 0 : bytes;
   return has_room;
@@ -208,27 +216,31 @@ void WatchHub::Cancel(WatchId id, int64_t compact_revision) {
 }
 
 void WatchHub::CatchUp(WatchId id, const EntryPtr& entry) {
-  if (reading_ == ReadingWatchesMax()) return postponed_.push_back(id);
+  // A watch that has room for large events reserves it, so that live watches cannot starve it.
+  const size_t reserved =
+      entry->due_bytes > admission::StreamMemory::kSmallResponseBytes ? entry->due_bytes : 0;
+  if (reading_ == ReadingWatchesMax() || (reserved != 0 && reserved_bytes_ >= kReservedBytesMax))
+    return postponed_.push_back(id);
   const Watch& watch = entry->watch;
   entry->state =
       !watch.has_room || watch.has_room(entry->due_bytes) ? State::kReading : State::kWaitsForRoom;
   // A postponed watch can use the read that this one does not.
   if (entry->state == State::kWaitsForRoom) return Schedule();
   ++reading_;
+  reserved_bytes_ += reserved;
   wire::EtcdQuery::Events asked;
   asked.set_key(watch.key);
   asked.set_range_end(watch.range_end);
   asked.set_from(watch.from);
   asked.set_prev_kv(watch.prev_kv);
-  Fetch(asked, std::make_shared<Page>(), [this, id, entry](Page* page, int64_t revision) {
+  Fetch(asked, std::make_shared<Page>(), [this, id, entry, reserved](Page* page, int64_t revision) {
     --reading_;
+    reserved_bytes_ -= reserved;
     if (page->compact_revision() != 0) Cancel(id, page->compact_revision());
     if (!entries_.contains(id)) return NoteDelivery();
     Events events;
     for (const mvccpb::Event& event : page->events()) events.push_back(&event);
-    // A watch that had room for a large page keeps its turn, so that live watches cannot starve it.
-    if (entry->due_bytes > admission::StreamMemory::kSmallResponseBytes ||
-        HasRoomFor(events, entry.get())) {
+    if (BytesOfEvents(events) <= reserved || HasRoomFor(events, entry.get())) {
       entry->due_bytes = 0;
       entry->watch.from = page->upto() + 1;
       Place(id, entry.get(), revision);

@@ -95,6 +95,7 @@ class WatchHub {
   std::deque<WatchId> behind_;
   std::deque<WatchId> postponed_;  // too many watches were reading in their turn
   size_t reading_ = 0;
+  size_t reserved_bytes_ = 0;  // of the events that those reads deliver without another check
   std::vector<std::function<void()>> after_delivery_;
   std::deque<std::unique_ptr<Timer>> retries_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
