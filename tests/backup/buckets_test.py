@@ -76,8 +76,27 @@ class Buckets(TargetTest):
             method == "PUT" and "If-None-Match" not in headers))
 
     def test_a_server_without_conditional_writes(self):
-        with self.refusing(501, "NotImplemented", lambda *request: "If-None-Match" in request[2]):
-            self.assert_backs_up()
+        for status, code in (501, "NotImplemented"), (400, "UnknownHeader"):
+            self.target = Bucket(self.s3, code)
+            with self.refusing(status, code, lambda *request: "If-None-Match" in request[2]):
+                self.assert_backs_up()
+
+    def test_a_failed_claim_never_becomes_an_overwrite(self):
+        self.assert_backs_up()
+        marker = self.target.prefix + "MARKER"
+        claimed = self.s3.objects[marker]
+        for code in "RequestTimeout", "ExpiredToken", "UnknownHeader":
+            # The other cluster finds no marker, and then its conditional writes fail.
+            def hook(method, name, headers, code=code):
+                if method == "PUT" and name == marker and "If-None-Match" in headers:
+                    self.s3.objects[marker] = claimed
+                    raise S3Error(400, code)
+            kept = {name: self.s3.objects.pop(name) for name in list(self.s3.objects)
+                    if name.startswith(self.target.prefix)}
+            with self.subTest(code), mock.patch.object(self.s3, "hook", hook):
+                self.other.refusal("backup", "create", self.target)
+                self.assertEqual(self.s3.objects[marker], claimed)
+            self.s3.objects.update(kept)
 
     def test_one_of_two_clusters_claims_a_target(self):
         waits = threading.Event()

@@ -31,6 +31,10 @@ Outcome OutcomeOf(const absl::Status& status) {
 
 }  // namespace
 
+bool HasExpiredToken(const Outcome& outcome) {
+  return outcome.code == "ExpiredToken" || outcome.code == "TokenRefreshRequired";
+}
+
 BucketClient::BucketClient(Endpoint endpoint, const Profile& profile,
                            const std::atomic<bool>* stopping)
     : endpoint_(std::move(endpoint)),
@@ -47,8 +51,7 @@ Outcome BucketClient::Call(const Request& request, const Reader& read) {
     Outcome outcome = credentials.ok() ? Attempt(request, payload_hash, *credentials, read)
                                        : OutcomeOf(credentials.status());
     if (outcome.ok()) return outcome;
-    bool renews = (outcome.code == "ExpiredToken" || outcome.code == "TokenRefreshRequired") &&
-                  !std::exchange(renewed, true);
+    bool renews = HasExpiredToken(outcome) && !std::exchange(renewed, true);
     if (renews) credentials_.Discard(*credentials);
 
     auto now = std::chrono::steady_clock::now();

@@ -23,6 +23,9 @@ struct Request {
   std::string_view body = {};
 };
 
+// Whether the server has refused the request because its temporary credentials have expired.
+bool HasExpiredToken(const Outcome& outcome);
+
 // Thread-safe.
 class BucketClient {
  public:

@@ -45,6 +45,14 @@ bool IsUnsupported(const Outcome& outcome) {
          outcome.code == "InvalidRequest" || outcome.code == "MalformedXML";
 }
 
+// Some servers reject the condition with a code of their own. A transient error or an expired token
+// says nothing about the server's support for it.
+bool RejectsCondition(const Outcome& outcome) {
+  if (outcome.status != absl::StatusCode::kFailedPrecondition || HasExpiredToken(outcome))
+    return false;
+  return IsUnsupported(outcome) || outcome.http_status == 400;
+}
+
 class Bucket final : public S3Bucket {
  public:
   Bucket(std::string name, Endpoint endpoint, const Profile& profile,
@@ -84,7 +92,7 @@ class Bucket::Store final : public ObjectStore {
 
   absl::Status Create(const std::string& name, std::string_view bytes) override {
     Outcome outcome = Write(name, bytes, /*conditional=*/true);
-    if (IsUnsupported(outcome) || outcome.http_status == 400) return Put(name, bytes);
+    if (RejectsCondition(outcome)) return CreateWithoutCondition(name, bytes);
     if (WasWritten(name, bytes, outcome)) return absl::OkStatus();
     if (outcome.http_status == kExists) outcome.status = absl::StatusCode::kAlreadyExists;
     return ToStatus("write", name, outcome);
@@ -155,6 +163,14 @@ class Bucket::Store final : public ObjectStore {
   Outcome Write(const std::string& name, std::string_view bytes, bool conditional) {
     return Upload(bucket_.client_, prefix_ + name, bytes,
                   conditional ? Settings{{"if-none-match", "*"}} : Settings());
+  }
+
+  // Not atomic: the look just before the write is the best that such a server allows.
+  absl::Status CreateWithoutCondition(const std::string& name, std::string_view bytes) {
+    absl::StatusOr<std::string> stored = Get(name, 0, kToEnd);
+    if (absl::IsNotFound(stored.status())) return Put(name, bytes);
+    if (!stored.ok() || *stored == bytes) return stored.status();
+    return ToStatus("write", name, Outcome::Of(absl::StatusCode::kAlreadyExists, "it exists"));
   }
 
   // After a lost response, a retry can be refused as an overwrite. libcurl also retries by itself.
