@@ -342,8 +342,13 @@ std::vector<Trouble> Summarize(const std::vector<Trouble>& troubles) {
 std::string TroubleLines(const std::vector<Trouble>& troubles) {
   std::string out;
   for (const Trouble& t : troubles) {
+    // These descriptions quote keys, or errors that may contain keys and the names of users.
+    bool quotes_data = false;
+    for (TroubleKind kind : {TroubleKind::kRequestsFailing, TroubleKind::kStateDamaged})
+      quotes_data |= t.name() == InfoOf(kind).name;
     absl::StrAppend(&out, absl::AsciiStrToLower(Trouble::Severity_Name(t.severity())), " ",
-                    t.name(), ": ", t.what(), t.command().empty() ? "" : "; ", t.command(), "\n");
+                    t.name(), ": ", quotes_data ? "kvctl health has the details" : t.what(),
+                    t.command().empty() ? "" : "; ", t.command(), "\n");
   }
   return out;
 }

@@ -117,7 +117,8 @@ Trouble MakeTrouble(TroubleKind kind, const Subject& subject, std::string what);
 inline constexpr size_t kListedMax = 100;
 std::vector<Trouble> Summarize(const std::vector<Trouble>& troubles);
 
-// A line for each: severity, name, what is the case, and the command.
+// Returns a line for each of a store's own problems: severity, name, description and command. The
+// probes show these lines without credentials, so they contain no key and no name of a user.
 std::string TroubleLines(const std::vector<Trouble>& troubles);
 
 }  // namespace kvd::health

@@ -35,6 +35,20 @@ TEST_F(StoreTroubles, NoneWhileAllIsWell) {
   EXPECT_THAT(NamesOf(view_), IsEmpty());
 }
 
+TEST_F(StoreTroubles, TheLinesOfTheProbesQuoteNoKeyAndNoUser) {
+  view_.damage = "a version of key secret/1 cannot be decoded";
+  auto& refusals = view_.refusals.emplace_back();
+  refusals.key = "secret/2";
+  refusals.cause = "user secret-agent has locked the range";
+  const std::vector<Trouble> troubles = TroublesOf(view_);
+  ASSERT_EQ(troubles.size(), 2);
+  for (const Trouble& trouble : troubles) {
+    EXPECT_THAT(trouble.what(), HasSubstr("secret"));
+    EXPECT_THAT(TroubleLines({trouble}), HasSubstr(trouble.name()));
+    EXPECT_THAT(TroubleLines({trouble}), testing::Not(HasSubstr("secret")));
+  }
+}
+
 TEST_F(StoreTroubles, AVoterThatCatchesUpIsReportedAtOnceAndALearnerOnlyIfItsCopyRepeats) {
   FollowerView& follower = view_.groups[0].followers.emplace_back();
   follower = {StoreId(1), 5, seconds(1), /*snapshot=*/true};
