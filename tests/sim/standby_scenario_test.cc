@@ -54,6 +54,7 @@ TEST(StandbyScenario, AMoveBringsBackNoDiscardedVersion) {
 
   v1::ChangeStandbyRequest request;
   request.mutable_follow()->set_discard(true);
+  request.mutable_follow()->set_discard_cluster_id(kCluster.value());
   request.mutable_follow()->add_addresses(primary.PeerAddresses().front());
   request.mutable_follow()->set_history_percent(100);
   ASSERT_EQ(standby.Ask(request).status(), absl::OkStatus());

@@ -237,6 +237,7 @@ class Roles(TargetTest):
     def test_slips_are_refused_with_their_cause(self):
         primary, other = self.sites()
         other.ctl("put", "own", "key")
+        primary.ctl("put", "copied", "key")
         follow = ["standby", "follow"]
         self.assertIn("--discard", other.refusal(*follow, primary.addresses()))
         self.assertIn("this cluster itself", other.refusal(*follow, other.addresses()))
@@ -248,6 +249,21 @@ class Roles(TargetTest):
         other.follow(primary, "--discard")
         self.assertIn("is a standby of this one",
                       primary.refusal(*follow, other.addresses(), "--discard"))
+
+    def test_exchanged_addresses_delete_nothing(self):
+        empty, production = self.sites()
+        production.ctl("put", "order", "paid")
+        follow = ["standby", "follow", empty.addresses()]
+        for flags in [], ["--discard"]:
+            refusal = production.refusal(*follow, *flags)
+            self.assertIn("addresses may be exchanged", refusal)
+        own_id = int(refusal.split("--discard-cluster ")[1].split()[0])
+        self.assertIn(f"sent to cluster {own_id}",
+                      production.refusal(*follow, "--discard", "--discard-cluster", own_id ^ 1))
+        production.ctl("incr", "writable")
+        self.assertEqual(production.ctl("get", "order").strip(), "paid")
+        production.follow(empty, "--discard", "--discard-cluster", own_id)
+        self.assertNotIn("order", production.ctl("scan"))
 
     def test_the_history_and_the_leases_of_copied_keys_can_be_used_after_a_promotion(self):
         primary, standby = self.sites()

@@ -76,6 +76,7 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
   struct Options {
     std::vector<std::string> addresses;
     bool discard = false;
+    uint64_t discard_cluster = 0;
     std::string history_max = "10%";
   };
   auto options = std::make_shared<Options>();
@@ -86,8 +87,13 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
                    "HOST:PORT of stores of the primary, separated by commas")
       ->required()
       ->delimiter(',');
-  command->add_flag("--discard", options->discard,
-                    "Delete the keys and writes of this cluster that the primary does not have");
+  CLI::Option* discard = command->add_flag(
+      "--discard", options->discard,
+      "Delete the keys and writes of this cluster that the primary does not have");
+  command
+      ->add_option("--discard-cluster", options->discard_cluster,
+                   "This cluster's ID: confirms --discard if the primary has no keys")
+      ->needs(discard);
   command
       ->add_option("--history-max", options->history_max,
                    "Share of the primary's disks that the history for a lagging standby may take")
@@ -97,6 +103,7 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
     for (const std::string& address : options->addresses)
       request.mutable_follow()->add_addresses(address);
     request.mutable_follow()->set_discard(options->discard);
+    request.mutable_follow()->set_discard_cluster_id(options->discard_cluster);
     request.mutable_follow()->set_history_percent(HistoryPercentOf(options->history_max));
     RoleClient client(context);
     auto pending = [](const RoleStatus& status) { return status.state() == RoleStatus::FENCING; };

@@ -20,7 +20,7 @@ absl::Status LeaderChangedError() {
   return absl::UnavailableError("the controller's leader has changed");
 }
 
-absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request) {
+absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request, uint64_t cluster_id) {
   constexpr int kAddressesMax = 16;
   constexpr size_t kAddressBytesMax = 256;
   const int count = request.addresses_size();
@@ -31,6 +31,11 @@ absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request) {
     if (address.size() > kAddressBytesMax)
       return LimitError("address", kAddressBytesMax, address.size(), "bytes");
     if (absl::Status valid = ParseHostPort(address).status(); !valid.ok()) return valid;
+  }
+  if (request.discard_cluster_id() != 0 && request.discard_cluster_id() != cluster_id) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "--discard-cluster is ", request.discard_cluster_id(),
+        ", but the request was sent to cluster ", cluster_id, "; nothing was changed"));
   }
   if (request.history_percent() > 0 && request.history_percent() <= 100) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("history_percent is ", request.history_percent(),
@@ -167,12 +172,24 @@ void StandbyRole::Handle(const internal::v1::StandbyRequest& request, const Stor
     if (!driver_) return done(LeaderChangedError());
     if (request.has_change()) return Change(request.change(), respond);
     if (!request.has_offer()) return reads_.Confirm(respond);
-    driver_->followers().Offer(request.offer(), [done](const auto& offer) {
-      internal::v1::StandbyResponse response;
-      if (offer.ok()) *response.mutable_offer() = *offer;
-      offer.ok() ? done(WrapStandby(response)) : done(offer.status());
-    });
+    Offer(request.offer(), done);
   });
+}
+
+void StandbyRole::Offer(const internal::v1::OfferRequest& request, const StoreDone& done) {
+  auto respond = [check_empty = request.check_keys() ? hooks_.check_empty : nullptr,
+                  done](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
+    if (!offer.ok()) return done(offer.status());
+    internal::v1::StandbyResponse response;
+    *response.mutable_offer() = *offer;
+    if (check_empty == nullptr) return done(WrapStandby(response));
+    check_empty([response, done](const absl::Status& empty) mutable {
+      if (!empty.ok() && !absl::IsFailedPrecondition(empty)) return done(empty);
+      response.mutable_offer()->set_empty(empty.ok());
+      done(WrapStandby(response));
+    });
+  };
+  driver_->followers().Offer(request, respond);
 }
 
 void StandbyRole::Change(const v1::ChangeStandbyRequest& request, const Done& done) {
@@ -183,7 +200,7 @@ void StandbyRole::Change(const v1::ChangeStandbyRequest& request, const Done& do
     });
   };
   if (request.has_follow()) {
-    absl::Status valid = CheckFollow(request.follow());
+    absl::Status valid = CheckFollow(request.follow(), context_.cluster_id.value());
     return valid.ok() ? Follow(request.follow(), 0, record().role().epoch(), done) : done(valid);
   }
   if (request.has_promote())
@@ -230,7 +247,7 @@ void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int ad
   probe.set_probe(true);
   for (auto& position : PositionsOf(record(), context_.history->machine().record()))
     *probe.add_positions() = std::move(position);
-  auto take = [this, alive = std::weak_ptr(alive_), request, address, done,
+  auto take = [this, alive = std::weak_ptr(alive_), request, address, primary, done,
                epoch](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
     if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
     if (!offer.ok() && address + 1 < request.addresses_size())
@@ -250,12 +267,14 @@ void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int ad
     *source->mutable_primary()->mutable_addresses() = request.addresses();
     source->set_history_percent(request.history_percent());
     *source->mutable_history() = offer->history();
-    RecordIntent(std::move(intent), done);
+    RecordIntent(std::move(intent), primary, request.discard_cluster_id() != 0, done);
   };
   RequestOffer(context_, primary, std::move(probe), std::move(take));
 }
 
-void StandbyRole::RecordIntent(StandbyRecord::Intent intent, const Done& done) {
+void StandbyRole::RecordIntent(StandbyRecord::Intent intent,
+                               const internal::v1::PrimaryAddress& primary, bool confirmed,
+                               const Done& done) {
   const ClusterFacts& facts = context_.facts();
   const bool same = IsFollowing(record()) && !record().has_intent() &&
                     record().source().primary().nonce() == intent.source().primary().nonce();
@@ -274,15 +293,45 @@ void StandbyRole::RecordIntent(StandbyRecord::Intent intent, const Done& done) {
     *changed->mutable_intent() = intent;
     return absl::OkStatus();
   };
-  if (same || intent.discard() || !DiscardsWrites(record(), intent.common()))
+  if (same || (intent.discard() && confirmed) || !DiscardsWrites(record(), intent.common()))
     return log_.Update(change, done);
-  if (intent.common() != 0) return done(DiscardError(intent.common()));
-  hooks_.check_empty(
-      [this, alive = std::weak_ptr(alive_), change, done](const absl::Status& empty) {
-        if (alive.expired()) return done(LeaderChangedError());
-        if (!empty.ok()) return done(absl::IsFailedPrecondition(empty) ? DiscardError(0) : empty);
-        log_.Update(change, done);
-      });
+
+  // An empty primary usually means that the operator has exchanged the two addresses.
+  const absl::Status exchanged = EmptyPrimaryError(context_.cluster_id.value());
+  auto unless_empty = [this, alive = std::weak_ptr(alive_), change, done](const Done& refuse) {
+    hooks_.check_empty([this, alive, change, done, refuse](const absl::Status& empty) {
+      if (alive.expired()) return done(LeaderChangedError());
+      empty.ok() ? log_.Update(change, done) : refuse(empty);
+    });
+  };
+  if (intent.discard()) {
+    return AskIfEmpty(primary, done, [=, this](bool primary_is_empty) {
+      if (!primary_is_empty) return log_.Update(change, done);
+      unless_empty([done, exchanged](const absl::Status&) { done(exchanged); });
+    });
+  }
+  auto refuse = [=, this, common = intent.common()] {
+    AskIfEmpty(primary, done, [=](bool primary_is_empty) {
+      done(primary_is_empty ? exchanged : DiscardError(common));
+    });
+  };
+  if (intent.common() != 0) return refuse();
+  unless_empty([done, refuse](const absl::Status& cause) {
+    absl::IsFailedPrecondition(cause) ? refuse() : done(cause);
+  });
+}
+
+void StandbyRole::AskIfEmpty(const internal::v1::PrimaryAddress& primary, const Done& done,
+                             std::function<void(bool)> then) {
+  internal::v1::OfferRequest probe;
+  probe.set_probe(true);
+  probe.set_check_keys(true);
+  RequestOffer(context_, primary, std::move(probe),
+               [this, alive = std::weak_ptr(alive_), done,
+                then = std::move(then)](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
+                 if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
+                 offer.ok() ? then(offer->empty()) : done(ProbeError(offer.status()));
+               });
 }
 
 }  // namespace kvd::node

@@ -39,7 +39,14 @@ class StandbyRole {
   // arrival: a slow request must not undo a later promotion.
   void Follow(const v1::ChangeStandbyRequest::Follow& request, int address, uint64_t epoch,
               const Done& done);
-  void RecordIntent(StandbyRecord::Intent intent, const Done& done);
+  // `primary` has the address that has responded. With `confirmed`, the request names this
+  // cluster's ID, and may discard its keys for an empty primary.
+  void RecordIntent(StandbyRecord::Intent intent, const internal::v1::PrimaryAddress& primary,
+                    bool confirmed, const Done& done);
+  // Calls `then` with whether the primary has no keys, or `done` with an error.
+  void AskIfEmpty(const internal::v1::PrimaryAddress& primary, const Done& done,
+                  std::function<void(bool)> then);
+  void Offer(const internal::v1::OfferRequest& request, const StoreDone& done);
   absl::Status RecordPromotion(bool planned, StandbyRecord* record) const;
 
   StandbyContext context_;

@@ -58,4 +58,13 @@ absl::Status DiscardError(uint64_t kept) {
       ", add --discard"));
 }
 
+absl::Status EmptyPrimaryError(uint64_t cluster_id) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the primary has no keys, and following it would delete the data of this cluster; nothing "
+      "was changed. The addresses may be exchanged: --connect names the standby, and the argument "
+      "of follow names the primary. To delete this cluster's data permanently, add --discard "
+      "--discard-cluster ",
+      cluster_id));
+}
+
 }  // namespace kvd::node

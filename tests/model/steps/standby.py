@@ -20,6 +20,7 @@ def catch_up(world):
 
 @step("standby follow, standby status, Standby.ChangeStandby, Standby.GetStandby", 2)
 def compare_standby(world):
+    world.kvctl("put", "private/clock", world.name("tick"))  # an empty primary would be refused
     world.shell.run('start_standby && at_standby kvctl standby follow "$KVCTL_CONNECT" --discard')
     catch_up(world)
     world.shell.run("at_standby kvctl standby status")

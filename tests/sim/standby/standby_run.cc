@@ -130,6 +130,7 @@ bool StandbyRun::Follow(bool hasty) {
   Trace("follow");
   v1::ChangeStandbyRequest request;
   request.mutable_follow()->set_discard(true);
+  request.mutable_follow()->set_discard_cluster_id(kCluster.value());
   request.mutable_follow()->set_history_percent(100);
   for (const std::string& address : primary_->PeerAddresses())
     request.mutable_follow()->add_addresses(address);
