@@ -60,7 +60,7 @@ spec:
             matchLabels: {app: "kvd"}
       containers:
         - name: kvd
-          image: kvd:0.4.0
+          image: kvd:0.5.0
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

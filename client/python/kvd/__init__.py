@@ -17,7 +17,7 @@ from kvd.model import (
     BatchResult, BulkResult, Change, Changes, Condition, Entry, Health, Index, JobStatus, Leader,
     LeaseInfo, Operation, OrderedKey, Page, QueueItem, QueueLength, Record, Verification)
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 __all__ = [
     "Aborted", "BatchResult", "BulkResult", "BulkWriter", "Change", "Changes", "Client",
     "ClientClosed", "Code", "Collection", "Condition", "ConditionFailed", "Corruption", "DiskFull",
