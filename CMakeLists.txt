@@ -1,4 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
+include(deploy/cmake/default_compiler.cmake)
 project(kvd VERSION 0.5.0 LANGUAGES C CXX DESCRIPTION "A sharded, strongly consistent key-value database")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -12,6 +13,7 @@ option(KVD_SDK_ONLY "Build the C++ client library alone: it needs Abseil, gRPC, 
 option(KVD_TESTS "Build the tests" ON)
 option(KVD_WERROR "Treat warnings as errors" OFF)
 option(KVD_UNITY "Compile several files of the large targets at a time" OFF)
+set(KVD_UNIT_FILES_MAX 1000 CACHE STRING "With KVD_UNITY: the most files in one compilation unit")
 option(KVD_STATIC "Link kvd and kvctl to archives and jemalloc where they are installed" ON)
 option(KVD_LTO "Compile the programs with -O2 throughout, and optimise them at link time" OFF)
 set(KVD_PROFILE "" CACHE STRING "Profile-guided optimisation with gcc: generate, then use, in the same build directory")
@@ -37,12 +39,8 @@ if(KVD_SDK_ONLY)
   return()
 endif()
 
-# Places where tests crash or delay a process; not in what is shipped.
-if(KVD_TESTS)
-  add_compile_definitions(KVD_FAULTS)
-endif()
-
 include(deploy/cmake/libraries.cmake)
+include(deploy/cmake/unity.cmake)
 include(deploy/cmake/static_link.cmake)
 add_subdirectory(proto)
 add_subdirectory(raft)
@@ -60,3 +58,4 @@ if(KVD_TESTS)
   add_subdirectory(tests)
   kvd_link_statically(kvbench)
 endif()
+kvd_write_units()

@@ -16,7 +16,7 @@
 #
 # Servers among them (prometheus, etcd, redis, postgresql, patroni) are wanted as programs: none is started as a service.
 set -euo pipefail
-build=(g++ cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
+build=(g++ clang-19 cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libpg-query-dev tzdata libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libboost-dev
@@ -35,7 +35,7 @@ mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql)
 patroni=(postgresql patroni python3-etcd)
 node=(nodejs npm)
-sanitizers=(clang clang-format clang-tidy libclang-rt-dev llvm)
+sanitizers=(clang-format libclang-rt-19-dev llvm-19)
 list=0
 [ "${1:-}" != --list ] || { list=1; shift; }
 case "${1:-}" in
@@ -62,7 +62,7 @@ system=$(sed -nE 's/^(ID|VERSION_ID)="?([^"]*)"?$/\2/p' /etc/os-release 2>/dev/n
 if [ "$system" != "debian 12" ] && [ "$system" != "debian 13" ]; then
   cat >&2 <<END
 $0: nothing is installed on this system (${system:-unknown}), only on Debian 12 and 13. kvd needs:
-  tools      g++ 12 or later, CMake 3.25 or later, Ninja, protoc with gRPC's C++ plugin
+  tools      clang 19 or g++ 12 or later, CMake 3.25 or later, Ninja, protoc with gRPC's C++ plugin
   libraries  gRPC 1.51, Protobuf 3.21, Abseil 20220623, RocksDB 7.8, OpenSSL 3, prometheus-cpp 1.0, or later versions;
              Boost 1.74 (headers), bzip2, CLI11, Expat, ISA-L, libcurl 7.88, libedit, libpg_query 15, Lua 5.4 (static),
              LZ4, nlohmann-json, RE2, simdjson, spdlog, xxHash, xz, zlib, zstd, and static glibc and libstdc++;

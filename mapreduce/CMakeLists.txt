@@ -120,7 +120,5 @@ kvd_folder(runner/resources
 kvd_folder(runner
   DEPS kvd_mapreduce_dataflow kvd_mapreduce_runner_resources kvd_mapreduce_worker_host
   PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_sql_executor kvd_mapreduce_tables absl::flat_hash_set)
-# A class of its header has a field of an unnamed namespace, which gcc accepts only in the main file.
-set_source_files_properties(runner/resources/crash_marks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_subdirectory(worker)

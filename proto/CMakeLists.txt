@@ -61,13 +61,6 @@ add_library(kvd_etcd_proto STATIC ${ETCD_SRCS})
 target_include_directories(kvd_etcd_proto SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_etcd_proto PUBLIC protobuf::libprotobuf)
 
-# Each generated file has two static arrays of the same names.
-set_target_properties(kvd_proto kvd_etcd_proto PROPERTIES UNITY_BUILD_UNIQUE_ID KVD_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE [[
-#define KVD_JOIN(a, b) a##b
-#define KVD_OWN(a, b) KVD_JOIN(a, b)
-#include <google/protobuf/generated_message_reflection.h>
-#define schemas KVD_OWN(schemas_, KVD_FILE)
-#define file_default_instances KVD_OWN(instances_, KVD_FILE)]])
 add_library(kvd_grpc STATIC ${GRPC_SRCS})
 target_link_libraries(kvd_grpc PUBLIC kvd_proto gRPC::grpc++)
 

@@ -242,12 +242,6 @@ kvd_folder(daemon/program MAIN main.cc
   PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization)
 
 add_executable(kvd daemon/program/main.cc)
-# The linker keeps the first copy of a template, which must not be the less optimised one of the daemon's unit.
-if(KVD_UNITY)
-  foreach(UNIT state request raft rocks)
-    target_sources(kvd PRIVATE $<TARGET_OBJECTS:kvd_${UNIT}_unit>)
-  endforeach()
-endif()
 target_link_libraries(kvd PRIVATE kvd_server_daemon_program kvd_steady_wait kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)

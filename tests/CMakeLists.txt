@@ -1,6 +1,9 @@
 find_package(GTest REQUIRED)
 find_program(KVD_PYTHON python3 REQUIRED)
-add_compile_options(${KVD_BUILD_FAST})
+# Most test code takes longer to optimise than to run.
+add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O0>)
+# Programs below this file obey KVD_SMALL_BUDGETS: see proto/foundation/base/budget.h.
+file(TOUCH ${PROJECT_BINARY_DIR}/KVD_TEST_BUILD)
 # A change in a low layer relinks most test programs. The product's programs keep the system's linker.
 include(CheckLinkerFlag)
 check_linker_flag(CXX -fuse-ld=mold KVD_MOLD)
@@ -11,6 +14,8 @@ if(KVD_MOLD)
   string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
   string(REPLACE "<LINK_LIBRARIES>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
+kvd_library(kvd_test_paths SRCS paths.cc HDRS paths.h)
+target_compile_definitions(kvd_test_paths PRIVATE KVD_SOURCE_DIR="${PROJECT_SOURCE_DIR}" KVD_BUILD_DIR="${PROJECT_BINARY_DIR}")
 include(programs.cmake)
 kvd_library(kvd_program_options SRCS program_options.cc HDRS program_options.h PRIVATE_DEPS CLI11::CLI11)
 add_subdirectory(analytics)
@@ -43,19 +48,17 @@ add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_memory kvd_tests_sim_workloads kvd_tests_sim_world)
-foreach(HOT ${SIMULATOR} kvd_tests_bench_kvbench kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world kvbench micro)
-  target_compile_options(${HOT} PRIVATE ${KVD_BUILD_WELL})
+foreach(TARGET ${SIMULATOR} kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world)
+  target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_WARM})
 endforeach()
-# These programs take longer to optimise than to run, or mostly wait for stores.
-foreach(COLD fuzz_replay fuzz_seeds bit_flips example_programs nemesis recipe_user sdk_shell conformance_driver)
-  target_compile_options(${COLD} PRIVATE ${KVD_UNOPTIMISED})
+foreach(TARGET kvd_tests_bench_kvbench kvd_bench_data micro)
+  target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_HOT})
 endforeach()
-if(KVD_UNITY)
-  get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
-  list(REMOVE_ITEM TEST_LIBRARIES ${PRODUCT_LIBRARIES} kvd_check)
-  set_target_properties(${TEST_LIBRARIES} fuzz_replay fuzz_seeds job_chaos kill_loop
-    PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-endif()
+get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
+list(REMOVE_ITEM TEST_LIBRARIES ${PRODUCT_LIBRARIES} kvd_check)
+foreach(TARGET ${TEST_LIBRARIES} kvd_bench_etcd job_chaos kill_loop)
+  kvd_compile_together(${TARGET})
+endforeach()
 
 add_test(NAME layout_test COMMAND ${KVD_PYTHON} -B -m unittest layout_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(layout_test PROPERTIES LABELS unit)

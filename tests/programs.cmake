@@ -1,13 +1,11 @@
 # The GoogleTest programs: one for each folder of tests/, with a CTest test for each kvd_test().
 
-set(KVD_UNOPTIMISED $<$<CONFIG:Release,RelWithDebInfo>:-O0>)
-
 # All tests that need no running daemon, and those among them that use no gRPC.
 add_custom_target(unit_tests)
 add_custom_target(unit_tests_without_grpc)
 
 add_library(kvd_test_main STATIC ${CMAKE_CURRENT_LIST_DIR}/main.cc)
-target_link_libraries(kvd_test_main PUBLIC GTest::gmock GTest::gtest PRIVATE kvd_options)
+target_link_libraries(kvd_test_main PUBLIC GTest::gmock GTest::gtest kvd_test_paths PRIVATE kvd_options)
 
 # kvd_label_test(NAME PROGRAM DEPS): labels a test cluster if it needs a running daemon, else unit; and grpc if it uses gRPC.
 function(kvd_label_test NAME PROGRAM DEPS)
@@ -32,10 +30,10 @@ macro(kvd_test_program NAME)
   add_executable(${NAME})
   target_link_libraries(${NAME} PRIVATE kvd_test_main kvd_options)
   target_include_directories(${NAME} PRIVATE ${PROJECT_SOURCE_DIR})
-  if(NOT "${ARGN}" STREQUAL "OPTIMISED")
-    target_compile_options(${NAME} PRIVATE ${KVD_UNOPTIMISED})
+  if("${ARGN}" STREQUAL "OPTIMISED")
+    target_compile_options(${NAME} PRIVATE ${KVD_OPTIMISE_WARM})
   endif()
-  cmake_language(DEFER CALL kvd_add_test_sources ${NAME})
+  cmake_language(DEFER CALL kvd_compile_together ${NAME} FILES_MAX 32 MATCHING _test)
 endmacro()
 
 # kvd_test(NAME SRCS ... DEPS ... [TIMEOUT SECONDS]): a CTest test that runs the cases of these source files.
@@ -52,34 +50,13 @@ function(kvd_test NAME)
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 10")
   endif()
   list(TRANSFORM ARG_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  set_property(TARGET ${KVD_TEST_PROGRAM} APPEND PROPERTY KVD_TEST_SOURCES ${ARG_SRCS})
+  target_sources(${KVD_TEST_PROGRAM} PRIVATE ${ARG_SRCS})
   target_link_libraries(${KVD_TEST_PROGRAM} PRIVATE ${ARG_DEPS})
   list(FILTER ARG_SRCS INCLUDE REGEX "_test\\.cc$")
   string(REPLACE "${PROJECT_SOURCE_DIR}/" "" FILES "${ARG_SRCS}")
   add_test(NAME ${NAME} COMMAND ${KVD_TEST_PROGRAM} ${FILES})
   set_tests_properties(${NAME} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
   kvd_label_test(${NAME} ${KVD_TEST_PROGRAM} "${ARG_DEPS}")
-endfunction()
-
-# With KVD_UNITY, test files are compiled 24 at a time: most of the time goes into headers and templates that they share.
-function(kvd_add_test_sources PROGRAM)
-  get_target_property(SOURCES ${PROGRAM} KVD_TEST_SOURCES)
-  target_sources(${PROGRAM} PRIVATE ${SOURCES})
-  if(NOT KVD_UNITY)
-    return()
-  endif()
-  list(FILTER SOURCES INCLUDE REGEX "_test\\.cc$")
-  set_source_files_properties(${SOURCES} PROPERTIES HEADER_FILE_ONLY ON)
-  target_compile_options(${PROGRAM} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-  list(LENGTH SOURCES COUNT)
-  math(EXPR LAST "${COUNT} - 1")
-  foreach(FIRST RANGE 0 ${LAST} 24)
-    list(SUBLIST SOURCES ${FIRST} 24 MEMBERS)
-    set(JOINED ${CMAKE_CURRENT_BINARY_DIR}/joined_${FIRST}.cc)
-    set(JOIN ${PROJECT_SOURCE_DIR}/tests/join.cmake)
-    add_custom_command(OUTPUT ${JOINED} COMMAND ${CMAKE_COMMAND} -P ${JOIN} ${JOINED} ${MEMBERS} DEPENDS ${JOIN} ${MEMBERS})
-    target_sources(${PROGRAM} PRIVATE ${JOINED})
-  endforeach()
 endfunction()
 
 # kvd_python_tests(NAME...): a CTest test for each NAME_test.py of this folder. Debian's Python has gRPC; another one on the

@@ -40,7 +40,7 @@ find_path(KVD_NLOHMANN_JSON nlohmann/json.hpp REQUIRED)
 target_include_directories(kvd_client_objects SYSTEM PRIVATE ${GEN} ${KVD_NLOHMANN_JSON})
 set(NEEDS gRPC::grpc++ OpenSSL::SSL protobuf::libprotobuf Threads::Threads absl::any_invocable absl::hash absl::strings absl::time)
 target_link_libraries(kvd_client_objects PRIVATE absl::status absl::statusor ${NEEDS} kvd_options)
-target_compile_options(kvd_client_objects PRIVATE ${KVD_BUILD_WELL})
+target_compile_options(kvd_client_objects PRIVATE ${KVD_OPTIMISE_HOT})
 
 add_library(kvd_client_shared SHARED $<TARGET_OBJECTS:kvd_client_objects>)
 add_library(kvd_client_static STATIC $<TARGET_OBJECTS:kvd_client_objects>)

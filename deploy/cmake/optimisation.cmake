@@ -1,27 +1,17 @@
-# Applies the optimisation levels of units.cmake, link-time optimisation and profiles to the product.
-set_target_properties(kvd kvctl PROPERTIES KVD_LEVEL COLD)
-set_target_properties(kvd_proto kvd_etcd_proto kvd_grpc PROPERTIES KVD_NO_EXCEPTIONS ON)
-# gcc then compiles 8 % faster, and removes fewer dead stores. clang-tidy does not know the flag.
-if(NOT KVD_TESTS)
-  set(NO_LIFETIMES $<$<CXX_COMPILER_ID:GNU>:-fno-lifetime-dse>)
-endif()
+# Applies the optimisation levels of units.cmake, link-time optimisation and profiles to the product. Nothing here depends
+# on KVD_TESTS: the tests run the objects that users get.
+set_target_properties(kvd kvctl kvd_grpc PROPERTIES KVD_LEVEL COLD)
+set_target_properties(kvd_proto kvd_etcd_proto PROPERTIES KVD_LEVEL WARM)
 # Without the installed libraries: users link those with compilers of their own.
 set(OPTIMISED ${PRODUCT_LIBRARIES} kvd_proto kvd_etcd_proto kvd_grpc kvd kvctl)
 foreach(TARGET ${OPTIMISED})
   get_target_property(LEVEL ${TARGET} KVD_LEVEL)
-  if(LEVEL STREQUAL "COLD" AND NOT KVD_LTO)
-    target_compile_options(${TARGET} PRIVATE ${KVD_BUILD_FAST} ${NO_LIFETIMES})
-  else()
-    target_compile_options(${TARGET} PRIVATE ${KVD_BUILD_WELL})
+  if(NOT LEVEL OR (KVD_LTO AND NOT LEVEL STREQUAL "LOOPS"))
+    set(LEVEL HOT)
   endif()
-  if(LEVEL STREQUAL "LOOPS")
-    target_compile_options(${TARGET} PRIVATE $<$<CONFIG:Release>:-O3>)
-  endif()
-  get_target_property(NO_EXCEPTIONS ${TARGET} KVD_NO_EXCEPTIONS)
-  # The simulator crashes a store by throwing from a fault point.
-  if(NO_EXCEPTIONS AND NOT KVD_TESTS)
-    target_compile_options(${TARGET} PRIVATE -fno-exceptions)
-  endif()
+  # Code for programs alone reaches its thread-local variables, such as that of the fault points, in one instruction.
+  set_target_properties(${TARGET} PROPERTIES KVD_LEVEL ${LEVEL} POSITION_INDEPENDENT_CODE OFF)
+  target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_${LEVEL}})
   # A profile is recorded before the link-time passes, which would only make the instrumented build slow.
   if(KVD_LTO AND NOT KVD_PROFILE STREQUAL "generate")
     set_target_properties(${TARGET} PROPERTIES INTERPROCEDURAL_OPTIMIZATION ON)
@@ -39,12 +29,27 @@ foreach(TARGET ${OPTIMISED})
   endif()
 endforeach()
 
-if(KVD_UNITY)
-  set(WHOLE ${OPTIMISED} kvd-worker)
-  # The files that later versions of protoc generate have further static names in common.
-  if(Protobuf_VERSION VERSION_GREATER_EQUAL 3.22)
-    list(REMOVE_ITEM WHOLE kvd_proto kvd_etcd_proto)
-  endif()
-  set_target_properties(${WHOLE} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  set_target_properties(kvd_client_objects PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+set(WHOLE ${PRODUCT_LIBRARIES} kvd_grpc kvd-worker kvd_mapreduce_sdk kvd_client_objects)
+# The files that later versions of protoc generate have further static names in common.
+if(Protobuf_VERSION VERSION_LESS 3.22)
+  list(APPEND WHOLE kvd_proto kvd_etcd_proto)
+endif()
+foreach(TARGET ${WHOLE})
+  kvd_compile_together(${TARGET})
+endforeach()
+
+# The linker keeps the first copy of a template, so the best optimised objects come first. A program's own main file is
+# small, and shares no template with them that matters.
+if(KVD_UNITY AND NOT KVD_LTO)
+  foreach(PROGRAM kvd kvctl)
+    kvd_own_dependencies(${PROGRAM} LIBRARIES)
+    foreach(WANTED LOOPS HOT WARM COOL)
+      foreach(LIBRARY ${LIBRARIES})
+        get_target_property(LEVEL ${LIBRARY} KVD_LEVEL)
+        if(LEVEL STREQUAL WANTED AND LIBRARY IN_LIST OPTIMISED)
+          target_sources(${PROGRAM} PRIVATE $<TARGET_OBJECTS:${LIBRARY}>)
+        endif()
+      endforeach()
+    endforeach()
+  endforeach()
 endif()

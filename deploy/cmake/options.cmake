@@ -1,20 +1,26 @@
 # The target kvd_options, with the warnings and sanitizers of all code of this project, and the levels of optimisation.
 add_library(kvd_options INTERFACE)
-# The analyses behind these warnings take time, and only developers act on them.
-if(KVD_TESTS OR KVD_WERROR)
-  target_compile_options(kvd_options INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
-endif()
-# Messages that name a source file then don't depend on where it was compiled.
-target_compile_options(kvd_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+target_compile_options(kvd_options INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
+# Messages that name a source file then don't depend on where it was compiled. ccache makes the paths relative.
+file(RELATIVE_PATH SOURCE_FROM_BUILD ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/)
+target_compile_options(kvd_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${SOURCE_FROM_BUILD}=)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # False alarms of gcc 12 on std::string concatenation (GCC bug 105651).
   target_compile_options(kvd_options INTERFACE -Wno-restrict)
+  # The files of a unit are included, so gcc takes their unnamed namespaces for those of a header.
+  target_compile_options(kvd_options INTERFACE -Wno-subobject-linkage)
 endif()
 if(KVD_WERROR)
   target_compile_options(kvd_options INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(kvd_options INTERFACE -Wthread-safety)
+  # False alarms of clang 19 within std::stable_sort of libstdc++ 12.
+  target_compile_options(kvd_options INTERFACE -Wno-deprecated-declarations)
+  # Since version 18, clang gives some templates other symbols than gcc, which has compiled the system's libraries.
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+    add_compile_options(-fclang-abi-compat=17)
+  endif()
 endif()
 if(KVD_SANITIZE)
   target_compile_options(kvd_options INTERFACE -fsanitize=${KVD_SANITIZE} -fno-omit-frame-pointer)
@@ -26,7 +32,15 @@ if(KVD_FUZZ)
   target_compile_options(kvd_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# For code in which requests and records spend little time: it compiles a third faster.
-set(KVD_BUILD_FAST $<$<CONFIG:Release>:-O1>)
+# The flags of the levels in units.cmake. Relative to -O2, clang needs about 0.45 of the time at -O0, 0.7 at -Oz and 0.8 at
+# -Os, and no less at -O1. gcc needs two thirds at -O1.
 # With -fPIC alone, gcc inlines no function that has external linkage, not even within its own file.
-set(KVD_BUILD_WELL $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)
+function(kvd_define_level LEVEL CLANG_FLAG GCC_FLAG)
+  set(KVD_OPTIMISE_${LEVEL} $<$<CONFIG:Release>:$<IF:$<CXX_COMPILER_ID:Clang>,${CLANG_FLAG},${GCC_FLAG}>>
+    $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition> PARENT_SCOPE)
+endfunction()
+kvd_define_level(COLD -O0 -O1)
+kvd_define_level(COOL -Oz -O1)
+kvd_define_level(WARM -Os -O2)
+kvd_define_level(HOT -O2 -O2)
+kvd_define_level(LOOPS -O3 -O3)

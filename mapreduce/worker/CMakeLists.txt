@@ -35,7 +35,7 @@ target_link_libraries(kvd-worker PRIVATE kvd_mapreduce_sdk ${KVD_LUA} m kvd_opti
 target_link_options(kvd-worker PRIVATE
   -Wl,--wrap=time -Wl,--wrap=clock -Wl,--wrap=snprintf -Wl,--wrap=__snprintf_chk)
 if(NOT KVD_SANITIZE)
-  target_link_options(kvd-worker PRIVATE -static -no-pie)
+  target_link_options(kvd-worker PRIVATE -static $<$<CXX_COMPILER_ID:GNU>:-no-pie>)
 endif()
 set_target_properties(kvd-worker PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd-worker RUNTIME COMPONENT server)

@@ -12,8 +12,6 @@ add_custom_command(
 add_library(kvd_bench_etcd STATIC ${STUBS})
 target_include_directories(kvd_bench_etcd SYSTEM PUBLIC ${GEN})
 target_link_libraries(kvd_bench_etcd PUBLIC gRPC::grpc++ kvd_etcd_proto)
-target_compile_options(kvd_bench_etcd PRIVATE ${KVD_BUILD_FAST})
-set_target_properties(kvd_bench_etcd PROPERTIES UNITY_BUILD ${KVD_UNITY})
 
 kvd_folder(kvbench MAIN kvbench.cc
   DEPS kvd_client kvd_client_lib_kv kvd_client_tools_admin kvd_bench_etcd CLI11::CLI11)

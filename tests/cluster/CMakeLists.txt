@@ -1,9 +1,8 @@
 kvd_test_program(cluster_tests)
 # Starts stores as processes, and runs load on them.
 kvd_folder(harness
-  DEPS kvd_client kvd_proto kvd_proto_foundation_runtime kvd_check GTest::gtest
+  DEPS kvd_client kvd_proto kvd_proto_foundation_runtime kvd_check kvd_test_paths GTest::gtest
   PRIVATE_DEPS kvd_client_tools_admin kvd_raft_rocks)
-target_compile_definitions(kvd_tests_cluster_harness PRIVATE KVD_BIN="${CMAKE_BINARY_DIR}/bin")
 add_dependencies(kvd_tests_cluster_harness kvd kvctl)
 kvd_test(health_cluster_test SRCS stores/health_cluster_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(durability_test SRCS disk/durability_test.cc DEPS kvd_tests_cluster_harness)
@@ -21,15 +20,12 @@ kvd_test(plain_client_test SRCS kv/plain_client_test.cc DEPS kvd_tests_cluster_h
 kvd_test(lease_test SRCS kv/lease_test.cc DEPS kvd_tests_cluster_harness)
 add_executable(recipe_user programs/recipe_user.cc)
 target_link_libraries(recipe_user PRIVATE kvd_client kvd_options)
-target_compile_definitions(cluster_tests PRIVATE RECIPE_USER="$<TARGET_FILE:recipe_user>")
 add_dependencies(cluster_tests recipe_user)
 kvd_test(recipes_test SRCS kv/recipes_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(collection_test SRCS kv/collection_test.cc DEPS kvd_tests_cluster_harness GTest::gmock)
 kvd_test(mirror_test SRCS kv/mirror_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(languages_test SRCS kv/languages_test.cc DEPS kvd_tests_cluster_harness)
-target_compile_definitions(cluster_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}" KVD_NODE_DIRECTORY="${CMAKE_BINARY_DIR}/node")
 kvd_test(kvctl_use_test SRCS kvctl/kvctl_arguments_test.cc kvctl/kvctl_commands_test.cc kvctl/kvctl_transfer_test.cc DEPS kvd_tests_cluster_harness)
-target_compile_definitions(cluster_tests PRIVATE KVD_SOURCE="${PROJECT_SOURCE_DIR}")
 kvd_test(client_calls_test SRCS kv/client_calls_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(burst_test SRCS kv/burst_test.cc DEPS kvd_tests_cluster_harness kvd_grpc)
 # It takes all processor time that there is: an election because of another test would count as its own.
@@ -49,7 +45,6 @@ set_tests_properties(job_test job_fault_test PROPERTIES RUN_SERIAL ON TIMEOUT 90
 kvd_test(job_input_test SRCS jobs/job_hostile_test.cc jobs/job_input_test.cc DEPS kvd_job_fixture)
 kvd_test(job_crash_test SRCS jobs/job_crash_test.cc DEPS kvd_job_fixture)
 add_library(kvd_crashing_search MODULE preload/crashing_search.cc)
-target_compile_definitions(cluster_tests PRIVATE CRASHING_SEARCH_LIBRARY="$<TARGET_FILE:kvd_crashing_search>")
 add_dependencies(cluster_tests kvd_crashing_search)
 kvd_test(job_kvctl_test SRCS jobs/job_answers_test.cc jobs/job_kvctl_test.cc DEPS kvd_job_fixture)
 kvd_test(sql_client_test SRCS jobs/sql_client_test.cc DEPS kvd_tests_cluster_harness GTest::gmock)
@@ -58,7 +53,6 @@ target_link_libraries(job_chaos PRIVATE kvd_job_fixture kvd_program_options kvd_
 add_test(NAME job_chaos_short_test COMMAND job_chaos --runs 3 --megabytes 8)
 set_tests_properties(job_chaos_short_test PROPERTIES TIMEOUT 300)
 kvd_test(prometheus_test SRCS stores/prometheus_test.cc DEPS kvd_tests_cluster_harness)
-target_compile_definitions(cluster_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DIR}/deploy")
 kvd_test(bad_client_test SRCS kv/bad_client_test.cc DEPS kvd_tests_cluster_harness kvd_grpc kvd_server_daemon)
 
 # Clusters whose disks, network and processes can fail: docs/internals/testing/fault-injection.md.
@@ -68,10 +62,8 @@ kvd_folder(nemesis
 # The faults, and a run that injects them.
 kvd_folder(faults DEPS kvd_tests_cluster_nemesis PRIVATE_DEPS kvd_tests_cluster_harness)
 add_library(kvd_wall_clock MODULE preload/wall_clock.cc)
-target_compile_definitions(kvd_tests_cluster_nemesis PUBLIC WALL_CLOCK_LIBRARY="$<TARGET_FILE:kvd_wall_clock>")
 add_dependencies(kvd_tests_cluster_nemesis kvd_wall_clock)
 kvd_test(clocks_test SRCS stores/clocks_test.cc DEPS kvd_tests_cluster_harness kvd_grpc GTest::gmock)
-target_compile_definitions(cluster_tests PRIVATE WALL_CLOCK_LIBRARY="$<TARGET_FILE:kvd_wall_clock>")
 add_dependencies(cluster_tests kvd_wall_clock)
 add_executable(nemesis programs/nemesis.cc)
 target_link_libraries(nemesis PRIVATE kvd_tests_cluster_faults kvd_program_options kvd_options)
@@ -83,7 +75,6 @@ target_link_libraries(kill_loop PRIVATE kvd_tests_cluster_harness kvd_raft_log_r
 add_executable(bit_flips programs/bit_flips.cc)
 target_link_libraries(bit_flips PRIVATE kvd_tests_cluster_faults kvd_program_options kvd_options)
 kvd_test(reach_test SRCS stores/reach_test.cc DEPS kvd_tests_cluster_faults)
-target_compile_definitions(cluster_tests PRIVATE WALL_CLOCK_LIBRARY="$<TARGET_FILE:kvd_wall_clock>")
 kvd_test(nemesis_tools_test SRCS disk/nemesis_tools_test.cc DEPS kvd_tests_cluster_faults kvd_server_storage_rocks)
 
 # Short forms. Without root the nemesis is skipped.
@@ -106,9 +97,7 @@ kvd_test(disk_full_test SRCS disk/disk_full_test.cc DEPS kvd_tests_cluster_harne
 kvd_test(job_disk_test SRCS jobs/job_disk_test.cc DEPS kvd_tests_cluster_harness kvd_job_fixture)
 add_library(kvd_failing_disk MODULE preload/failing_disk.cc)
 kvd_test(failing_disk_test SRCS disk/failing_disk_test.cc DEPS kvd_tests_cluster_harness)
-target_compile_definitions(cluster_tests PRIVATE FAILING_DISK_LIBRARY="$<TARGET_FILE:kvd_failing_disk>")
 add_dependencies(cluster_tests kvd_failing_disk)
 add_library(kvd_slow_disk MODULE preload/slow_disk.cc)
 kvd_test(slow_disk_test SRCS disk/slow_disk_test.cc DEPS kvd_tests_cluster_harness kvd_grpc)
-target_compile_definitions(cluster_tests PRIVATE SLOW_DISK_LIBRARY="$<TARGET_FILE:kvd_slow_disk>")
 add_dependencies(cluster_tests kvd_slow_disk kvd-worker)

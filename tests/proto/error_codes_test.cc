@@ -7,13 +7,14 @@
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
 
 // The code of each detail, from rows like "| `ABORTED` | Conflict | ... |".
 std::map<std::string, std::string> DocumentedCodes() {
-  std::ifstream reference(KVD_SOURCE "/docs/reference/errors.md");
+  std::ifstream reference(SourcePath("docs/reference/errors.md"));
   std::map<std::string, std::string> codes;
   bool in_section = false;
   for (std::string line; std::getline(reference, line);) {

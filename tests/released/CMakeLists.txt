@@ -16,8 +16,6 @@ kvd_test(released_upgrade_test
   SRCS released_programs.cc released_programs.h upgrade_test.cc upgraded_cluster.cc upgraded_cluster.h
   DEPS kvd_tests_cluster_harness
   TIMEOUT 1200)
-target_compile_definitions(released_tests PRIVATE
-  UNPACK_PROGRAMS="${CMAKE_CURRENT_SOURCE_DIR}/programs.sh")
 set(RELEASED_TESTS released_interface_test released_data_test released_examples_test released_programs_test
   released_upgrade_test)
 set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77)

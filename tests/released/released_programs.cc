@@ -3,14 +3,16 @@
 #include <cstdlib>
 
 #include "tests/cluster/harness/process.h"
+#include "tests/paths.h"
 
 namespace kvd {
 
 constexpr const char* kProgram = "KVD_PROGRAM";  // read by KvdPath
 
 ReleasedPrograms::ReleasedPrograms() {
-  Finished unpacked =
-      RunProgram({"/usr/bin/env", "bash", UNPACK_PROGRAMS, "d46fcbf", directory_.path()}, 60);
+  Finished unpacked = RunProgram({"/usr/bin/env", "bash", SourcePath("tests/released/programs.sh"),
+                                  "d46fcbf", directory_.path()},
+                                 60);
   if (unpacked.exit_code != 0) missing_ = unpacked.output;
 }
 

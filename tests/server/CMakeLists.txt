@@ -40,4 +40,3 @@ kvd_test(store_jobs_test SRCS jobs/pressure_test.cc jobs/job_cut_test.cc jobs/ou
 kvd_test(health_test
   SRCS health/alerts.cc health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
   DEPS kvd_server_health)
-target_compile_definitions(server_tests PRIVATE KVD_DEPLOY="${PROJECT_SOURCE_DIR}/deploy")

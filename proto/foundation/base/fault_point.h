@@ -1,6 +1,6 @@
 // Named places where a crash or a delay at just that moment has a history of hurting. A test sets
-// an injector, which is asked each time such a place is passed; in a release they are not compiled
-// in.
+// an injector, which is asked each time such a place is passed. Only the simulator has an injector:
+// no flag or variable sets one in kvd, where a fault point costs one comparison.
 #pragma once
 
 #include <cstddef>
@@ -134,15 +134,9 @@ inline constinit thread_local FaultInjector* fault_injector = nullptr;
 
 }  // namespace kvd
 
-#ifdef KVD_FAULTS
 #define KVD_FAULT_POINT(name)                               \
   do {                                                      \
     if (::kvd::fault_injector != nullptr) [[unlikely]] {    \
       ::kvd::fault_injector->Pass(::kvd::FaultPoint::name); \
     }                                                       \
   } while (false)
-#else
-#define KVD_FAULT_POINT(name) \
-  do {                        \
-  } while (false)
-#endif

@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -39,7 +40,7 @@ class FailingDisk {
  public:
   FailingDisk() {
     setenv("FAILING_DISK_FILE", Path().c_str(), 1);
-    setenv("LD_PRELOAD", FAILING_DISK_LIBRARY, 1);
+    setenv("LD_PRELOAD", BuildPath("tests/cluster/libkvd_failing_disk.so").c_str(), 1);
   }
   ~FailingDisk() {
     unsetenv("LD_PRELOAD");

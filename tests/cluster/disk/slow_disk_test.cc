@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -25,7 +26,7 @@ class SlowDisk {
  public:
   SlowDisk() {
     setenv("SLOW_DISK_US", "1000", 1);
-    setenv("LD_PRELOAD", SLOW_DISK_LIBRARY, 1);
+    setenv("LD_PRELOAD", BuildPath("tests/cluster/libkvd_slow_disk.so").c_str(), 1);
   }
   ~SlowDisk() {
     unsetenv("LD_PRELOAD");

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "tests/cluster/faults/fault.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -81,8 +82,9 @@ class WallClockJump : public Fault {
     directory_ = setup->directory;
     for (int n = 1; n <= setup->cluster.stores; ++n) SetClock(n, 0);
     setup->cluster.launcher = [this](int n) {
-      return std::vector<std::string>{"/usr/bin/env", "LD_PRELOAD=" WALL_CLOCK_LIBRARY,
-                                      "WALL_CLOCK_FILE=" + File(n)};
+      return std::vector<std::string>{
+          "/usr/bin/env", "LD_PRELOAD=" + BuildPath("tests/cluster/libkvd_wall_clock.so"),
+          "WALL_CLOCK_FILE=" + File(n)};
     };
   }
   void Inject(FaultCluster& cluster, Random& random) override {

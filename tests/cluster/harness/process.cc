@@ -15,15 +15,16 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "tests/paths.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd {
 
 std::string KvdPath() {
   const char* other = std::getenv("KVD_PROGRAM");
-  return other != nullptr ? other : KVD_BIN "/kvd";
+  return other != nullptr ? other : BuildPath("bin/kvd");
 }
-std::string KvctlPath() { return KVD_BIN "/kvctl"; }
+std::string KvctlPath() { return BuildPath("bin/kvctl"); }
 std::vector<std::string> LoopFlags() {
   const char* loops = std::getenv("KVD_TEST_LOOPS");
   return loops == nullptr ? std::vector<std::string>() : std::vector<std::string>{"--loops", loops};

@@ -2,6 +2,7 @@
 // processes end, and the job fails. On d46fcbf it went on for as long as stores were restarted.
 #include "absl/strings/str_cat.h"
 #include "tests/cluster/jobs/job_fixture.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -11,7 +12,9 @@ using testing::HasSubstr;
 
 // For every process that is started as long as it lives.
 struct CrashingSearch {
-  CrashingSearch() { setenv("LD_PRELOAD", CRASHING_SEARCH_LIBRARY, 1); }
+  CrashingSearch() {
+    setenv("LD_PRELOAD", BuildPath("tests/cluster/libkvd_crashing_search.so").c_str(), 1);
+  }
   ~CrashingSearch() { unsetenv("LD_PRELOAD"); }
 };
 

@@ -11,11 +11,12 @@
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
 
-const std::string kSource = KVD_SOURCE;
+const std::string kSource = SourcePath(".");
 constexpr int kSteps = 300;
 
 Finished Shell(const std::string& line, int seconds = 60) {
@@ -123,7 +124,7 @@ TEST(Languages, Node) {
   if (Shell("command -v node npm").exit_code != 0)
     GTEST_SKIP() << "node or npm is missing: deploy/install-packages.sh node";
   // Kept from run to run.
-  std::string directory = KVD_NODE_DIRECTORY;
+  std::string directory = BuildPath("node");
   Finished installed = Shell(
       absl::StrCat(
           "mkdir -p ", directory, " && cd ", directory, " && cp ", kSource,

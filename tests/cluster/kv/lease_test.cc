@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "kvd/recipes.h"
 #include "tests/cluster/harness/spread_keys.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -44,7 +45,8 @@ class Leases : public testing::Test {
     return Spawn(all, output_);
   }
   pid_t Use(const std::string& recipe, const std::string& name) {
-    return Spawn({RECIPE_USER, cluster_.Addresses(), recipe, name}, output_);
+    return Spawn({BuildPath("tests/cluster/recipe_user"), cluster_.Addresses(), recipe, name},
+                 output_);
   }
   bool Says(const std::string& text) {
     return MiniCluster::Await([&] { return ReadAll(output_).find(text) != std::string::npos; });

@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "tests/cluster/harness/kvctl_shell.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -102,7 +103,7 @@ TEST(KvctlCommands, ExamplesRunAsPrinted) {
         "/docs/guides/leases-and-locks.md", "/docs/guides/native-functions.md",
         "/docs/operations/scaling.md", "/docs/operations/recovery.md",
         "/docs/reference/settings.md", "/docs/reference/kvctl.md"}) {
-    const std::string text = ReadAll(std::string(KVD_SOURCE) + page);
+    const std::string text = ReadAll(SourcePath(".") + page);
     EXPECT_FALSE(text.empty()) << page;
     bool in_block = false;
     for (absl::string_view line : absl::StrSplit(text, '\n')) {

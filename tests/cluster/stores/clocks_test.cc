@@ -14,6 +14,7 @@
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/types/timestamp.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -36,7 +37,7 @@ uint64_t WallMillis() {
 class ClocksTest : public testing::Test {
  protected:
   ClocksTest() {
-    setenv("LD_PRELOAD", WALL_CLOCK_LIBRARY, 1);
+    setenv("LD_PRELOAD", BuildPath("tests/cluster/libkvd_wall_clock.so").c_str(), 1);
     cluster_ = std::make_unique<MiniCluster>(3);
     for (int n = 1; n <= 3; ++n) {
       cluster_->Kill(n);

@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/harness/prometheus_server.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -21,7 +22,7 @@ using testing::HasSubstr;
 using Json = nlohmann::json;
 
 std::string Shipped(const std::string& name) {
-  return ReadAll(absl::StrCat(KVD_DEPLOY, "/prometheus/", name));
+  return ReadAll(SourcePath(absl::StrCat("deploy/prometheus/", name)));
 }
 
 // The stores of a test instead of the quick start's, and no waiting for a scrape.
@@ -144,11 +145,11 @@ class Prometheus : public testing::Test {
 };
 
 TEST(Promtool, AcceptsWhatIsShipped) {
-  auto config =
-      RunProgram({"/usr/bin/promtool", "check", "config", KVD_DEPLOY "/prometheus/prometheus.yml"});
+  auto config = RunProgram(
+      {"/usr/bin/promtool", "check", "config", SourcePath("deploy/prometheus/prometheus.yml")});
   EXPECT_EQ(config.exit_code, 0) << config.output;
-  auto rules =
-      RunProgram({"/usr/bin/promtool", "check", "rules", KVD_DEPLOY "/prometheus/alerts.yml"});
+  auto rules = RunProgram(
+      {"/usr/bin/promtool", "check", "rules", SourcePath("deploy/prometheus/alerts.yml")});
   EXPECT_EQ(rules.exit_code, 0) << rules.output;
 }
 

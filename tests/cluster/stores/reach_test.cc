@@ -15,6 +15,7 @@
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/nemesis/fault_cluster.h"
 #include "tests/cluster/nemesis/sandbox.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -133,8 +134,9 @@ TEST(Reach, AClockThatIsSetBackHoldsUpNoConnection) {
     auto clock = [&](int n) { return absl::StrCat(scratch.path(), "/clock-", n); };
     ClusterSetup setup;
     setup.launcher = [&](int n) {
-      return std::vector<std::string>{"/usr/bin/env", "LD_PRELOAD=" WALL_CLOCK_LIBRARY,
-                                      "WALL_CLOCK_FILE=" + clock(n)};
+      return std::vector<std::string>{
+          "/usr/bin/env", "LD_PRELOAD=" + BuildPath("tests/cluster/libkvd_wall_clock.so"),
+          "WALL_CLOCK_FILE=" + clock(n)};
     };
     for (int n = 1; n <= 3; ++n) Write(clock(n), "0\n");
     FaultCluster cluster(scratch.path(), setup);

@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "mapreduce/worker/host/guest_functions.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "tests/paths.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {
@@ -97,7 +98,7 @@ int Main(int argc, char** argv) {
   }
   ScratchDirectory empty;
   GuestHost host;
-  host.worker_program = KVD_TEST_PROGRAMS "/kvd-worker";
+  host.worker_program = BuildPath("bin/kvd-worker");
   host.directory = empty.path();
   GuestSpec spec;
   spec.job = "try";

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "mapreduce/worker/host/guest_functions.h"
+#include "tests/paths.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::mapreduce {
@@ -111,10 +112,10 @@ void Main(size_t megabytes) {
   ScratchDirectory empty;
   ScratchDirectory programs;
   GuestHost host;
-  host.worker_program = KVD_TEST_PROGRAMS "/kvd-worker";
+  host.worker_program = BuildPath("bin/kvd-worker");
   host.directory = empty.path();
   std::string path = programs.path() + "/bench_worker";
-  std::filesystem::copy_file(KVD_TEST_PROGRAMS "/bench_worker", path);
+  std::filesystem::copy_file(BuildPath("bin/bench_worker"), path);
   host.native = *NativeWorkers::Parse(std::vector<std::string>{"words=" + path});
   auto lines = Lines(megabytes * 1'000'000);
   GuestSpec spec;

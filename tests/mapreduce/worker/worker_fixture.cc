@@ -8,20 +8,20 @@
 #include "mapreduce/interface/bad_record.h"
 #include "mapreduce/worker/protocol/sanitizers.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "tests/paths.h"
 
 namespace kvd::mapreduce {
 
 using ::testing::HasSubstr;
 
-// KVD_TEST_PROGRAMS: where the test's programs are built.
 WorkerTest::WorkerTest() {
-  host_.worker_program = KVD_TEST_PROGRAMS "/kvd-worker";
+  host_.worker_program = BuildPath("bin/kvd-worker");
   host_.directory = empty_.path();
   std::vector<std::string> entries;
   auto add = [&](const std::string& program, const std::string& name) {
     std::string path = programs_.path() + "/" + program;
     if (!std::filesystem::exists(path)) {
-      std::filesystem::copy_file(KVD_TEST_PROGRAMS "/" + program, path);
+      std::filesystem::copy_file(BuildPath("bin/" + program), path);
       chmod(path.c_str(), 0755);
     }
     entries.push_back(name + "=" + path);

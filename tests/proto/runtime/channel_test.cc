@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/closed_port.h"
+#include "tests/paths.h"
 
 namespace kvd {
 namespace {
@@ -24,8 +25,8 @@ std::vector<std::string> LinesWith(const std::string& pattern, const std::string
   std::vector<std::string> found;
   int files = 0;
   for (const char* module : {"client", "mapreduce", "proto", "raft", "server", "shardctrler"}) {
-    for (const auto& entry : fs::recursive_directory_iterator(fs::path(KVD_SOURCE) / module)) {
-      std::string name = fs::relative(entry.path(), KVD_SOURCE).string();
+    for (const auto& entry : fs::recursive_directory_iterator(SourcePath(module))) {
+      std::string name = fs::relative(entry.path(), SourcePath(".")).string();
       bool source = entry.path().extension() == ".cc" || entry.path().extension() == ".h";
       if (!source || name == except) continue;
       ++files;

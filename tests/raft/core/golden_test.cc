@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
+#include "tests/paths.h"
 #include "tests/raft/core/harness.h"
 
 namespace kvd::raft {
@@ -230,7 +231,8 @@ TEST_P(GoldenTest, Scenario) {
 
 std::vector<std::string> Files() {
   std::vector<std::string> files;
-  for (const auto& entry : std::filesystem::directory_iterator(TESTDATA)) {
+  for (const auto& entry :
+       std::filesystem::directory_iterator(SourcePath("tests/raft/core/testdata"))) {
     files.push_back(entry.path().string());
   }
   std::sort(files.begin(), files.end());

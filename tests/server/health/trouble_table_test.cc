@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/paths.h"
 #include "tests/server/health/alerts.h"
 
 namespace kvd::health {
@@ -32,8 +33,9 @@ Trouble Of(TroubleKind kind, uint64_t store, uint64_t group = 0) {
 
 // The files are written by this test when it runs with KVD_REWRITE=1.
 TEST(TroubleTable, IsWhatAlertsAreMadeFrom) {
-  for (const auto& [path, text] : {std::pair(KVD_DEPLOY "/prometheus/alerts.yml", AlertRules()),
-                                   {KVD_DEPLOY "/../docs/operations/runbook.md", Runbook()}}) {
+  for (const auto& [path, text] :
+       {std::pair(SourcePath("deploy/prometheus/alerts.yml"), AlertRules()),
+        {SourcePath("docs/operations/runbook.md"), Runbook()}}) {
     if (std::getenv("KVD_REWRITE") != nullptr) std::ofstream(path) << text;
     std::ostringstream shipped;
     shipped << std::ifstream(path).rdbuf();
