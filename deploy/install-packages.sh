@@ -25,7 +25,7 @@ build=(g++ clang-19 cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-de
 release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
 tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3 python3-grpcio python3-protobuf git prometheus
-  xz-utils zstd iproute2 nftables iptables strace e2fsprogs mount util-linux openssl jq
+  xz-utils zstd iproute2 nftables iptables strace elfutils e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-google-grpc-dev golang-google-protobuf-dev golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
   chromium chromium-driver python3-selenium postgresql python3-psycopg2)

@@ -1,5 +1,6 @@
 find_package(GTest REQUIRED)
-find_program(KVD_PYTHON python3 REQUIRED)
+# Another Python on the PATH may be a wrapper that is slow to start.
+find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
 # Most test code takes longer to optimise than to run.
 add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O0>)
 # Programs below this file obey KVD_SMALL_BUDGETS: see proto/foundation/base/budget.h.
@@ -16,6 +17,7 @@ if(KVD_MOLD)
 endif()
 kvd_library(kvd_test_paths SRCS paths.cc HDRS paths.h)
 target_compile_definitions(kvd_test_paths PRIVATE KVD_SOURCE_DIR="${PROJECT_SOURCE_DIR}" KVD_BUILD_DIR="${PROJECT_BINARY_DIR}")
+include(registration.cmake)
 include(programs.cmake)
 kvd_library(kvd_program_options SRCS program_options.cc HDRS program_options.h PRIVATE_DEPS CLI11::CLI11)
 add_subdirectory(analytics)
@@ -60,24 +62,24 @@ foreach(TARGET ${TEST_LIBRARIES} kvd_bench_etcd job_chaos kill_loop)
   kvd_compile_together(${TARGET})
 endforeach()
 
-add_test(NAME layout_test COMMAND ${KVD_PYTHON} -B -m unittest layout_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+kvd_add_test(NAME layout_test COMMAND ${KVD_PYTHON} -B -m unittest layout_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(layout_test PROPERTIES LABELS unit)
-add_test(NAME install_example_test
+kvd_add_test(NAME install_example_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/released/ports.py
     ${CMAKE_CURRENT_SOURCE_DIR}/install/example_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(install_example_test PROPERTIES TIMEOUT 600)
 # The archive takes its licences from Debian's packages.
 if(RocksDB_DIR MATCHES "^/usr/lib/" AND EXISTS /etc/debian_version)
-  add_test(NAME install_archive_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh ${CMAKE_BINARY_DIR})
+  kvd_add_test(NAME install_archive_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh ${CMAKE_BINARY_DIR})
   set_tests_properties(install_archive_test PROPERTIES TIMEOUT 300)
 else()
-  add_test(NAME install_archive_test COMMAND sh -c "echo 'needs the libraries of Debian' && exit 77"
+  kvd_add_test(NAME install_archive_test COMMAND sh -c "echo 'needs the libraries of Debian' && exit 77"
     ${CMAKE_CURRENT_SOURCE_DIR}/install/archive_test.sh)
   set_tests_properties(install_archive_test PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 set(SMOKE ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --smoke)
-add_test(NAME bench_test COMMAND ${SMOKE} kvbench micro)
-add_test(NAME scale_test COMMAND ${SMOKE} groups shards moves replicate)
-add_test(NAME endurance_test COMMAND ${SMOKE} endurance)
+kvd_add_test(NAME bench_test COMMAND ${SMOKE} kvbench micro)
+kvd_add_test(NAME scale_test COMMAND ${SMOKE} groups shards moves replicate)
+kvd_add_test(NAME endurance_test COMMAND ${SMOKE} endurance)
 set_tests_properties(bench_test scale_test PROPERTIES TIMEOUT 300 ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(endurance_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc" ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)

@@ -3,8 +3,10 @@
 //   server_tests [--gtest_...] [FILE ...]
 //
 // FILE is a part of a path, such as mvcc_test.cc or tests/server/storage/.
+#include <cstdlib>
 #include <iostream>
 #include <string>
+#include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -26,6 +28,20 @@ std::string CasesOf(const std::string& file) {
   return filter;
 }
 
+// Lets tests/tools/launch.py record the stacks of the stores at the first failure of each case.
+class FailureListener final : public testing::EmptyTestEventListener {
+ public:
+  void OnTestStart(const testing::TestInfo& /*test*/) override { captured_ = false; }
+  void OnTestPartResult(const testing::TestPartResult& result) override {
+    const char* command = std::getenv("KVD_ON_FAILURE");
+    if (!result.failed() || command == nullptr || std::exchange(captured_, true)) return;
+    if (std::system(command) != 0) std::cerr << "the stacks of the stores were not recorded\n";
+  }
+
+ private:
+  bool captured_ = false;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -41,5 +57,6 @@ int main(int argc, char** argv) {
   }
   // A filter of the caller's takes precedence. The child process of a death test has one.
   if (!filter.empty() && GTEST_FLAG_GET(filter) == "*") GTEST_FLAG_SET(filter, filter);
+  testing::UnitTest::GetInstance()->listeners().Append(new FailureListener);
   return RUN_ALL_TESTS();
 }

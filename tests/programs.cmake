@@ -54,7 +54,7 @@ function(kvd_test NAME)
   target_link_libraries(${KVD_TEST_PROGRAM} PRIVATE ${ARG_DEPS})
   list(FILTER ARG_SRCS INCLUDE REGEX "_test\\.cc$")
   string(REPLACE "${PROJECT_SOURCE_DIR}/" "" FILES "${ARG_SRCS}")
-  add_test(NAME ${NAME} COMMAND ${KVD_TEST_PROGRAM} ${FILES})
+  kvd_add_test(NAME ${NAME} COMMAND ${KVD_TEST_PROGRAM} ${FILES})
   set_tests_properties(${NAME} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
   kvd_label_test(${NAME} ${KVD_TEST_PROGRAM} "${ARG_DEPS}")
 endfunction()
@@ -63,7 +63,7 @@ endfunction()
 # PATH may not.
 function(kvd_python_tests)
   foreach(NAME ${ARGN})
-    add_test(NAME ${NAME}_test COMMAND /usr/bin/python3 -B -m unittest -v ${NAME}_test
+    kvd_add_test(NAME ${NAME}_test COMMAND /usr/bin/python3 -B -m unittest -v ${NAME}_test
       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
     set_tests_properties(${NAME}_test PROPERTIES TIMEOUT 600 LABELS "cluster;grpc" ENVIRONMENT
       "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")

@@ -28,5 +28,5 @@ add_executable(micro micro/micro.cc)
 target_link_libraries(micro PRIVATE kvd_server_group kvd_server_storage_rocks benchmark::benchmark kvd_options)
 
 # The pages of docs/performance agree with results/.
-add_test(NAME performance_pages_test COMMAND /usr/bin/python3 -B -m unittest -v pages_test
+kvd_add_test(NAME performance_pages_test COMMAND /usr/bin/python3 -B -m unittest -v pages_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

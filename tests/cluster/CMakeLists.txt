@@ -50,7 +50,7 @@ kvd_test(job_kvctl_test SRCS jobs/job_answers_test.cc jobs/job_kvctl_test.cc DEP
 kvd_test(sql_client_test SRCS jobs/sql_client_test.cc DEPS kvd_tests_cluster_harness GTest::gmock)
 add_executable(job_chaos programs/chaos_faults.cc programs/chaos_jobs.cc programs/chaos_jobs.h programs/job_chaos.cc)
 target_link_libraries(job_chaos PRIVATE kvd_job_fixture kvd_program_options kvd_options)
-add_test(NAME job_chaos_short_test COMMAND job_chaos --runs 3 --megabytes 8)
+kvd_add_test(NAME job_chaos_short_test COMMAND job_chaos --runs 3 --megabytes 8)
 set_tests_properties(job_chaos_short_test PROPERTIES TIMEOUT 300)
 kvd_test(prometheus_test SRCS stores/prometheus_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(bad_client_test SRCS kv/bad_client_test.cc DEPS kvd_tests_cluster_harness kvd_grpc kvd_server_daemon)
@@ -78,14 +78,14 @@ kvd_test(reach_test SRCS stores/reach_test.cc DEPS kvd_tests_cluster_faults)
 kvd_test(nemesis_tools_test SRCS disk/nemesis_tools_test.cc DEPS kvd_tests_cluster_faults kvd_server_storage_rocks)
 
 # Short forms. Without root the nemesis is skipped.
-add_test(NAME nemesis_short_test COMMAND nemesis --runs 3 --seconds 3 --only isolate-leader,sync-error,decay)
-add_test(NAME nemesis_loops_test COMMAND nemesis --runs 2 --seconds 3 --only isolate-leader,decay)
+kvd_add_test(NAME nemesis_short_test COMMAND nemesis --runs 3 --seconds 3 --only isolate-leader,sync-error,decay)
+kvd_add_test(NAME nemesis_loops_test COMMAND nemesis --runs 2 --seconds 3 --only isolate-leader,decay)
 set_property(TEST nemesis_loops_test PROPERTY ENVIRONMENT KVD_TEST_LOOPS=3)
-add_test(NAME nemesis_transactions_test
+kvd_add_test(NAME nemesis_transactions_test
   COMMAND nemesis --runs 3 --seconds 8 --transactions --only isolate-leader,kill,pause-leader)
-add_test(NAME power_loss_test COMMAND nemesis --runs 1 --seconds 5 --only power-loss-all)
-add_test(NAME kill_loop_short_test COMMAND kill_loop --loops 60)
-add_test(NAME bit_flips_short_test COMMAND bit_flips --places 90)
+kvd_add_test(NAME power_loss_test COMMAND nemesis --runs 1 --seconds 5 --only power-loss-all)
+kvd_add_test(NAME kill_loop_short_test COMMAND kill_loop --loops 60)
+kvd_add_test(NAME bit_flips_short_test COMMAND bit_flips --places 90)
 set_tests_properties(nemesis_short_test nemesis_loops_test nemesis_transactions_test power_loss_test kill_loop_short_test bit_flips_short_test
   PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 kvd_test(lost_disk_test SRCS disk/lost_disk_test.cc DEPS kvd_tests_cluster_harness kvd_server_datadir)

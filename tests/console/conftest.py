@@ -1,6 +1,7 @@
 import pytest
 
 from browser import Browser
+from failures import pytest_exception_interact  # noqa: F401 (a hook of pytest)
 from http_api import Api
 
 

@@ -19,7 +19,7 @@ foreach(PROGRAM fuzz_replay fuzz_seeds)
   kvd_compile_together(${PROGRAM})
 endforeach()
 foreach(TARGET ${FUZZ_TARGETS})
-  add_test(NAME fuzz_replay_${TARGET}
+  kvd_add_test(NAME fuzz_replay_${TARGET}
     COMMAND fuzz_replay ${TARGET} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${TARGET})
   set_tests_properties(fuzz_replay_${TARGET} PROPERTIES TIMEOUT 120)
   kvd_label_test(fuzz_replay_${TARGET} fuzz_replay "${FUZZ_DEPS}")

@@ -11,7 +11,7 @@ if(EXISTS /usr/share/gocode/src/google.golang.org/grpc)
 endif()
 
 foreach(NAME faults module security)
-  add_test(NAME go_${NAME}_test COMMAND /usr/bin/python3 -B -m pytest go_${NAME}_test.py
+  kvd_add_test(NAME go_${NAME}_test COMMAND /usr/bin/python3 -B -m pytest go_${NAME}_test.py
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(go_${NAME}_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
     ENVIRONMENT KVD_BIN=${CMAKE_BINARY_DIR}/bin)

@@ -12,6 +12,7 @@ import time
 
 import grpc
 
+import failures
 import steps  # noqa: F401 (registers the kinds of steps)
 from checks import check_all
 from registry import KINDS, sequence
@@ -46,6 +47,9 @@ def execute(drawn, verbose=False):
                     print(f"{time.monotonic() - began:6.2f} s {name} {arguments!r:.150}")
         except (Fault, grpc.RpcError) as error:
             fault = error if isinstance(error, Fault) else Fault("a read fails", error.details())
+            failures.capture_stacks()
+            for file in shell.home.glob("*.err"):
+                failures.keep_log(file)
             logs = "".join(f"\nstore {n}: {text}" for n in (1, 2, 3)
                            for file in shell.home.glob(f"store{n}.err")
                            for text in file.read_text(errors="replace").splitlines()[-5:])

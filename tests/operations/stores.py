@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+import failures
 import ports
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
@@ -58,6 +59,11 @@ class Cluster(contextlib.ExitStack):
             on_failure.pop_all()
         return self
 
+    def __exit__(self, kind, *details):
+        if kind is not None and issubclass(kind, AssertionError):
+            failures.capture_stacks()
+        return super().__exit__(kind, *details)
+
     @functools.cached_property
     def certs(self):
         """The directory of a CA, with certificates for the stores and admin. Made at first use."""
@@ -99,7 +105,10 @@ class Cluster(contextlib.ExitStack):
         return process
 
     def start(self, n, *flags):
-        with open(self.home / f"{n}.log", "w") as log:
+        path = self.home / f"{n}.log"
+        path.unlink(missing_ok=True)  # The kept log of an earlier start must not be truncated.
+        with open(path, "w") as log:
+            failures.keep_log(path)
             self.processes[n] = self.spawn(*self.kvd(n), *flags, stdout=log, stderr=log)
         until(lambda: "serving address" in self.log(n) or self.processes[n].poll() is not None,
               interval=0.01)

@@ -9,11 +9,11 @@ kvd_library(kvd_core_chaos
   DEPS kvd_core_harness)
 add_executable(core_chaos core/chaos_main.cc)
 target_link_libraries(core_chaos PRIVATE kvd_core_chaos kvd_program_options kvd_options ${KVD_JEMALLOC})
-add_test(NAME core_seeds COMMAND core_chaos --seeds ${KVD_CORE_SEEDS})
+kvd_add_test(NAME core_seeds COMMAND core_chaos --seeds ${KVD_CORE_SEEDS} --first @SEED@)
 set_tests_properties(core_seeds PROPERTIES TIMEOUT 900)
 kvd_label_test(core_seeds core_chaos "")
 # A replica that won a pre-vote and lost its vote comes back with a term above the leader's.
-add_test(NAME core_seed_22792 COMMAND core_chaos --seeds 1 --first 22792)
+kvd_add_test(NAME core_seed_22792 COMMAND core_chaos --seeds 1 --first 22792)
 kvd_label_test(core_seed_22792 core_chaos "")
 kvd_test(raft_core_golden_test SRCS core/golden_test.cc DEPS kvd_core_harness)
 kvd_test(raft_core_paper_test SRCS core/paper_test.cc DEPS kvd_core_harness)

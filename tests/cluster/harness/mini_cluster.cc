@@ -10,6 +10,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <thread>
 
@@ -47,6 +50,21 @@ bool Claim(int port) {
   bool claimed = bind(fd, reinterpret_cast<sockaddr*>(&name), size) == 0;
   if (!claimed) close(fd);
   return claimed;
+}
+
+// Links a store's log into the folder that tests/tools/launch.py keeps if the test fails. The link
+// fails for a restarted store, whose log is there already.
+void KeepLog(const std::filesystem::path& log) {
+  const char* folder = std::getenv("KVD_TEST_LOGS");
+  if (folder == nullptr) return;
+  const testing::TestInfo* test = testing::UnitTest::GetInstance()->current_test_info();
+  std::string name =
+      absl::StrCat(log.parent_path().filename().string(), "-",
+                   test != nullptr ? test->name() : "shared", "-", log.filename().string());
+  std::ranges::replace(name, '/', '-');
+  std::ofstream(log, std::ios::app).close();
+  std::error_code ignored;
+  std::filesystem::create_hard_link(log, std::filesystem::path(folder) / name, ignored);
 }
 
 }  // namespace
@@ -153,6 +171,7 @@ void MiniCluster::LaunchWith(int n, const std::vector<std::string>& flags,
   std::vector<std::string> words = std::move(wrapper);
   words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n)});
   words.insert(words.end(), flags.begin(), flags.end());
+  KeepLog(LogPath(n));
   stores_[Slot(n)].pid = Spawn(words, LogPath(n));
 }
 

@@ -29,7 +29,7 @@ foreach(PROGRAM run_worker worker_bench)
   add_dependencies(${PROGRAM} bench_worker kvd-worker)
 endforeach()
 set_target_properties(bench_worker run_worker worker_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-add_test(NAME worker_examples_test
+kvd_add_test(NAME worker_examples_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(worker_examples_test PROPERTIES TIMEOUT 120)
 kvd_label_test(worker_examples_test run_worker "kvd_mapreduce_worker_host")
