@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Lists what programs, scripts and dashboards can rely on, one item a line.
 
-  interface.py BIN                    prints the interface of the programs in BIN (kvd and kvctl)
-  interface.py BIN --covers RELEASED  names each line of the file RELEASED that BIN lacks; exit
-                                      code 1 if there is one
+  interface.py BIN                   prints the interface of the programs in BIN (kvd and kvctl)
+  interface.py BIN --covers FILE...  names each line of these files that BIN lacks; exit code 1 if
+                                     there is one
 
 The command lines come from --help, settings from `kvctl setting list`, gRPC methods, fields and
 values from the server's reflection, metrics and routes from its HTTP port.
@@ -101,7 +101,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=pathlib.Path, metavar="BIN")
-    parser.add_argument("--covers", type=pathlib.Path, metavar="RELEASED")
+    parser.add_argument("--covers", type=pathlib.Path, metavar="FILE", nargs="+")
     options = parser.parse_args()
     with Cluster(0, binaries=options.binaries) as cluster:
         cluster.start(1)
@@ -113,12 +113,13 @@ def main():
             lines.update(served(http))
             print("\n".join(sorted(lines)))
             return 0
-        released = options.covers.read_text().splitlines()
+        files = [file.read_text().splitlines() for file in options.covers]
+        released = sorted(set().union(*files))
         lacks = missing(released, lines, http)
     for line in lacks:
         print("missing:", line)
     print(f"{len(released) - len(lacks)} of {len(released)} released items are there")
-    return 1 if lacks or not released else 0
+    return 1 if lacks or not all(files) else 0
 
 
 if __name__ == "__main__":
