@@ -4,7 +4,7 @@ that is built with the headers at hand: where each field lies, which entry of it
 virtual function has, and the value of each enumerator. While that is equal, programs built with
 older headers run with the library; when it differs, the library's SONAME has to.
 
-  layout.py [7f2fab7 | 6f03fdc]    with an argument, it also covers the additions up to that release
+  layout.py [COMMIT]    with an argument, it also covers the additions up to that release
 """
 import sys
 
@@ -104,6 +104,49 @@ ENUMERATORS_6F03FDC = {
     "JobCode::Kind": ENUMERATORS["JobCode::Kind"] + " kPipe kPython",
     "BulkDuplicates": "kRefuse kLastWins",
 }
+FIELDS_5477642 = {
+    "OrderedPutResult": "applied key",
+    "OrderedBatchResult": "conditions_held keys",
+    "RowPage": "rows next_page_token timestamp",
+    "JobView": "job prefix current age warning",
+    "QueueLength": "ready taken delayed",
+    "QueuedItem": "id value",
+    "IndexOptions": "fields unique",
+    "IndexInfo": "options state",
+    "IndexQuery": "values start end",
+    "PageOptions": "limit reverse page_token",
+    "RecordPage": "records next_page_token",
+    "RecordPage::Record": "id json",
+    "CollectionReport": "records missing stale invalid findings",
+    "Collection": "",
+    "tuple::Bytes": "bytes",
+    "tuple::Nested": "elements",
+    "tuple::BigInteger": "negative magnitude",
+    "tuple::Uuid": "",
+    "tuple::Versionstamp": "",
+    "tuple::Element": "",
+    "tuple::Range": "start end",
+}
+VIRTUAL_5477642 = {
+    "Client": VIRTUAL_7F2FAB7["Client"] + " Ttl SetTtl ExtendTtl RemoveTtl PutOrdered BatchOrdered",
+    "Transaction": VIRTUAL_6F03FDC["Transaction"] + " ScanReverse IncrementWithTtl SetTtl ExtendTtl"
+                                                    " RemoveTtl PutOrdered",
+    "Jobs": VIRTUAL["Jobs"] + " Views Warnings",
+    "QueueItem": VIRTUAL_6F03FDC["QueueItem"] + " id",
+    "SqlResult": VIRTUAL_6F03FDC["SqlResult"] + " warnings",
+    "Mirror": "Get Items timestamp staleness WaitFor",
+}
+ENUMERATORS_5477642 = {
+    "Operation::Type": ENUMERATORS["Operation::Type"] + " kIncrementWithTtl kSetTtl kExtendTtl"
+                                                        " kRemoveTtl kPutOrdered",
+    "IndexInfo::State": "kBuilding kReady kDropping",
+}
+# The headers, fields, virtual functions and enumerators that each release has added, oldest first.
+ADDITIONS = {
+    "7f2fab7": ("recipes", FIELDS_7F2FAB7, VIRTUAL_7F2FAB7, ENUMERATORS_7F2FAB7),
+    "6f03fdc": ("bulk queue sql", FIELDS_6F03FDC, VIRTUAL_6F03FDC, ENUMERATORS_6F03FDC),
+    "5477642": ("collection mirror", FIELDS_5477642, VIRTUAL_5477642, ENUMERATORS_5477642),
+}
 PROGRAM = """#include <kvd/jobs.h>
 
 #include <cstddef>
@@ -129,16 +172,13 @@ def each(table):
 
 
 def main():
-    if sys.argv[1:]:
-        print("#include <kvd/recipes.h>")
-        FIELDS.update(FIELDS_7F2FAB7)
-        VIRTUAL.update(VIRTUAL_7F2FAB7)
-        ENUMERATORS.update(ENUMERATORS_7F2FAB7)
-    if sys.argv[1:] == ["6f03fdc"]:
-        print("#include <kvd/bulk.h>\n#include <kvd/queue.h>\n#include <kvd/sql.h>")
-        FIELDS.update(FIELDS_6F03FDC)
-        VIRTUAL.update(VIRTUAL_6F03FDC)
-        ENUMERATORS.update(ENUMERATORS_6F03FDC)
+    count = list(ADDITIONS).index(sys.argv[1]) + 1 if sys.argv[1:] else 0
+    for headers, fields, virtual, enumerators in list(ADDITIONS.values())[:count]:
+        for header in headers.split():
+            print(f"#include <kvd/{header}.h>")
+        FIELDS.update(fields)
+        VIRTUAL.update(virtual)
+        ENUMERATORS.update(enumerators)
     print(PROGRAM, end="")
     for struct in FIELDS:
         print(f'  Print("size of {struct}", sizeof(kvd::{struct}));')

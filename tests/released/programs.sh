@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Unpacks the programs of a released version: kvd, kvctl, kvd-worker and libkvd_client.so.0.
 #
-#   programs.sh COMMIT DIRECTORY
+#   programs.sh COMMIT DIRECTORY [NAME]    with a NAME, only that file
 #
 # They are taken from COMMIT/bin/*.xz in the folder that KVD_RELEASED names; without it from
 # ../shared/released beside the repository. If that has none, from .build/released, where build.sh leaves them.
@@ -15,12 +15,15 @@ if [ ! -e "$released/$commit/bin/kvd.xz" ]; then
   echo "skipped: no programs of the released version $commit; tests/long.sh released builds them"
   exit 77
 fi
+unpacked=()
 for packed in "$released/$commit"/bin/*.xz; do
+  [ $# = 2 ] || [ "${packed##*/}" = "$3.xz" ] || continue
   program=$directory/$(basename "$packed" .xz)
   xz -dc "$packed" >"$program"
   chmod 755 "$program"
+  unpacked+=("$program")
 done
-if missing=$(ldd "$directory/kvd" "$directory/kvctl" | grep 'not found'); then
+if missing=$(ldd "${unpacked[@]}" | grep 'not found'); then
   echo "skipped: the released version $commit needs Debian 12's libraries:${missing%%=>*}"
   exit 77
 fi
