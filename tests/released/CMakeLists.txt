@@ -4,7 +4,9 @@ set(KVD_RELEASED "" CACHE PATH "Folder with released programs, as COMMIT/bin/*.x
 set(RELEASED ${CMAKE_CURRENT_SOURCE_DIR}/d46fcbf)
 set(ON_A_PORT ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/ports.py)
 kvd_add_test(NAME released_interface_test
-  COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py ${CMAKE_BINARY_DIR}/bin --covers ${RELEASED}/interface.txt)
+  COMMAND ${KVD_PYTHON} interface.py ${CMAKE_BINARY_DIR}/bin
+    --covers d46fcbf/interface.txt 7f2fab7/interface.txt 6f03fdc/interface.txt 5477642/interface.txt
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 kvd_add_test(NAME released_data_test
   COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/data_test.py ${CMAKE_BINARY_DIR}/bin ${RELEASED}
     $<TARGET_FILE:kvd_wall_clock>)
@@ -22,22 +24,23 @@ set_tests_properties(${RELEASED_TESTS} PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(released_interface_test released_data_test released_examples_test released_programs_test
   PROPERTIES TIMEOUT 300 LABELS "cluster;grpc" ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations)
 
-foreach(COMMIT 7f2fab7 6f03fdc)
-  kvd_add_test(NAME released_${COMMIT}_interface_test COMMAND ${KVD_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interface.py
-    ${CMAKE_BINARY_DIR}/bin --covers ${CMAKE_CURRENT_SOURCE_DIR}/${COMMIT}/interface.txt)
-  kvd_add_test(NAME released_${COMMIT}_sdk_test
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sdk_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR} ${COMMIT})
-endforeach()
-foreach(TEST formats upgrade)
-  kvd_add_test(NAME released_6f03fdc_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_6f03fdc_test
+set(SDK_TEST ${CMAKE_CURRENT_SOURCE_DIR}/sdk_test.sh ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+kvd_add_test(NAME released_7f2fab7_sdk_test COMMAND ${SDK_TEST} 7f2fab7)
+kvd_add_test(NAME released_sdk_test COMMAND ${SDK_TEST} 6f03fdc 5477642)
+function(released_unittest NAME CASES)
+  kvd_add_test(NAME released_${NAME}_test COMMAND /usr/bin/python3 -B -m unittest -v ${CASES}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+endfunction()
+released_unittest(7f2fab7_formats formats_test)
+released_unittest(7f2fab7_features_upgrade features_upgrade_test)
+foreach(COMMIT 6f03fdc 5477642)
+  released_unittest(${COMMIT}_formats formats_${COMMIT}_test)
+  released_unittest(${COMMIT}_upgrade upgrade_${COMMIT}_test)
 endforeach()
-foreach(TEST formats features_upgrade)
-  kvd_add_test(NAME released_7f2fab7_${TEST}_test COMMAND /usr/bin/python3 -B -m unittest -v ${TEST}_test
-    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-endforeach()
-foreach(TEST 7f2fab7_interface 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
-    6f03fdc_interface 6f03fdc_sdk 6f03fdc_formats 6f03fdc_upgrade)
+released_unittest(python packages_test.Python)
+released_unittest(go packages_test.Go)
+foreach(TEST sdk python go 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
+    6f03fdc_formats 6f03fdc_upgrade 5477642_formats 5477642_upgrade)
   set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
     SKIP_RETURN_CODE 77
     ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/etcd")

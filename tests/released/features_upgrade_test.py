@@ -2,63 +2,37 @@
 
 At each stage both versions of kvctl work, and the replicas are equal whichever version leads.
 """
-import pathlib
-import subprocess
-import tempfile
 import unittest
 
-from cluster import Stores
 from data_test import CLUSTER_VERSION
+from releases import MixedStores
 from stores import run, until
 
 HOUR_MS = 3_600_000
 
 
-class MixedStores(Stores):
-    def __init__(self, released):
-        super().__init__(3, "--cores", 4, "--pipe-program", "python3=/usr/bin/python3", tls=True)
-        self.released, self.upgraded = released, set()
+class StoresWithBackups(MixedStores):
+    def __init__(self):
+        super().__init__("7f2fab7", "--cores", 4, "--pipe-program", "python3=/usr/bin/python3",
+                         tls=True)
         (self.home / "shared").mkdir()
         self.target = f"file://{self.home}/shared"
 
     def kvd(self, n):
-        words = super().kvd(n)
-        if n in self.upgraded:
-            return [*words, "--backup-target", self.target]
-        return [self.released / "kvd", *words[1:]]
-
-    def old_ctl(self, *words):
-        return run(self.released / "kvctl", *self.kvctl()[1:], *words)
+        return [*super().kvd(n), *(["--backup-target", self.target] if n in self.upgraded else [])]
 
     def restart(self, n, upgraded):
         self.stop(n)
-        (self.upgraded.add if upgraded else self.upgraded.discard)(n)
-        self.start(n)
+        self.start_as(n, upgraded)
         until(lambda: self.ctl("health", code=None).startswith("healthy"))
-
-    def lead(self, n):
-        for one in self.json("group", "list")[0]["groups"]:
-            words = [*self.kvctl(), "member", "transfer", n, "--group", one["group"]["group_id"]]
-            until(lambda words=words: subprocess.run(
-                map(str, words), capture_output=True, check=False).returncode == 0)
 
     def version(self, n):
         return int((self.home / f"{n}/KVD").read_text().split("\nversion ")[1].split()[0])
 
 
-def unpack(test, commit):
-    """The directory of a release's programs. Skips the test if there are none."""
-    released = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
-    unpacked = subprocess.run([pathlib.Path(__file__).with_name("programs.sh"), commit, released],
-                              capture_output=True, text=True, check=False)
-    if unpacked.returncode == 77:
-        test.skipTest(unpacked.stdout)
-    return released
-
-
 class Upgrade(unittest.TestCase):
     def setUp(self):
-        self.cluster = cluster = self.enterContext(MixedStores(unpack(self, "7f2fab7")))
+        self.cluster = cluster = self.enterContext(StoresWithBackups())
         self.rounds = self.fence = 0
         cluster.old_ctl("auth", "enable")
         cluster.old_ctl("shard", "split", "m")

@@ -2,48 +2,30 @@
 import unittest
 
 from catch_up_test import metric, write_entries
-from features_upgrade_test import unpack
-from formats_test import await_version
-from cluster import Stores
+from releases import MixedStores, await_version
 from stores import until
 
 
-class MixedStores(Stores):
-    def __init__(self, released):
-        super().__init__(3, "--write-buffer-mb", 1)
-        self.released, self.upgraded = released, set()
-
-    def kvd(self, n):
-        words = super().kvd(n)
-        return words if n in self.upgraded else [self.released / "kvd", *words[1:]]
-
-    def stop_safely(self, n):
-        self.ctl("store", "can-stop", n, "--wait")
-        self.stop(n)
-
-    def start_as(self, n, upgraded):
-        (self.upgraded.add if upgraded else self.upgraded.discard)(n)
-        self.start(n)
-
-    def snapshots_to_catch_up(self, n):
-        self.ctl("store", "can-stop", n % 3 + 1, "--wait")
-        self.ctl("verify")
-        return metric(self, n, "kvd_raft_snapshots_installed_total")
+def snapshots_to_catch_up(cluster, n):
+    cluster.ctl("store", "can-stop", n % 3 + 1, "--wait")
+    cluster.ctl("verify")
+    return metric(cluster, n, "kvd_raft_snapshots_installed_total")
 
 
 class Upgrade(unittest.TestCase):
-    def test_health_reports_the_upgrade_under_a_released_controller(self):
-        cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
-        cluster.ctl("setting", "set", "auto-balance", 0)
-        cluster.stop_safely(3)
-        cluster.start_as(3, upgraded=True)
-        until(lambda: "upgrade-unfinished" in cluster.ctl("health", code=None))
+    def setUp(self):
+        self.cluster = self.enterContext(MixedStores("6f03fdc", "--write-buffer-mb", 1))
 
-    def test_an_upgraded_controller_publishes_tables_in_the_released_format(self):
-        cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
+    def test_controllers_of_both_versions(self):
+        cluster = self.cluster
         cluster.ctl("setting", "set", "auto-balance", 0)
         cluster.stop_safely(3)
         cluster.start_as(3, upgraded=True)
+        # The controller is still a released store.
+        until(lambda: "upgrade-unfinished" in cluster.ctl("health", code=None))
+        self.check_an_upgraded_controller_publishes_tables_in_the_released_format(cluster)
+
+    def check_an_upgraded_controller_publishes_tables_in_the_released_format(self, cluster):
         until(lambda: "OK" in cluster.ctl("member", "transfer", 3, "--group", 1, code=None))
         sales = cluster.home / "sales.csv"
         sales.write_text("shop,qty\nLima,9\nOslo,10\nOslo,1\n")
@@ -70,7 +52,7 @@ class Upgrade(unittest.TestCase):
         cluster.ctl("verify")
 
     def test_store_by_store(self):
-        cluster = self.enterContext(MixedStores(unpack(self, "6f03fdc")))
+        cluster = self.cluster
         for n in (2, 1):
             cluster.stop_safely(n)
             write_entries(cluster, through=3)
@@ -80,7 +62,7 @@ class Upgrade(unittest.TestCase):
                       cluster.ctl("setting", "set", "group-size-max-mb", 2048, code=5))
         write_entries(cluster)
         cluster.start_as(3, upgraded=False)
-        self.assertEqual(cluster.snapshots_to_catch_up(3), 0)
+        self.assertEqual(snapshots_to_catch_up(cluster, 3), 0)
 
         cluster.stop_safely(3)
         write_entries(cluster)
