@@ -1,4 +1,6 @@
 // Conflicting writes over several groups make progress, in simulated time.
+#include <iostream>
+
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "tests/sim/harness/sim_session.h"
@@ -124,6 +126,46 @@ TEST_P(ContentionScenario, AReservationEndsStarvationAndExpires) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ContentionScenario, testing::Range<uint64_t>(1, 33));
+
+class ContentionTime : public ContentionScenario {
+ protected:
+  // Messages take 1 ms and arrive in order, as on a TCP connection.
+  ContentionTime() {
+    world_.network().faults = {.delay_min = milliseconds(1), .delay_max = milliseconds(1)};
+  }
+
+  // Runs 1,000 concurrent transactions, each on its own key and on a counter in another group.
+  // Returns the simulated milliseconds until the last one has committed.
+  int64_t Burst(bool shared, bool counter_first) {
+    MonotonicTime began = world_.scheduler().now();
+    for (int i = 0; i < 1000; ++i) {
+      std::vector<std::string> keys = {absl::StrCat("a", i), shared ? "t" : absl::StrCat("t", i)};
+      if (counter_first) std::swap(keys[0], keys[1]);
+      Increment(keys);
+    }
+    AwaitAll();
+    int64_t took = (world_.scheduler().now() - began) / milliseconds(1);
+    std::cout << took << " simulated ms with " << (shared ? "one counter\n" : "1,000 counters\n");
+    // Otherwise the last ones would reach the SDK's default deadline with an unknown outcome.
+    EXPECT_LE(took, 10'000);
+    return took;
+  }
+};
+
+// The SDKs name the counter first.
+TEST_P(ContentionTime, AHotCounterTakesAtMostFiveTimesAsLongAsDistinctOnes) {
+  int64_t distinct = Burst(/*shared=*/false, /*counter_first=*/true);
+  EXPECT_LE(Burst(/*shared=*/true, /*counter_first=*/true), 5 * distinct);
+  EXPECT_EQ(world_.asker().Get("t").value_or(""), "1000");
+}
+
+// If a client names the counter last, each transaction must lock it.
+TEST_P(ContentionTime, ABurstThatLocksAHotCounterCommitsWithinTheDefaultDeadline) {
+  Burst(/*shared=*/true, /*counter_first=*/false);
+  EXPECT_EQ(world_.asker().Get("t").value_or(""), "1000");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ContentionTime, testing::Range<uint64_t>(1, 3));
 
 }  // namespace
 }  // namespace kvd::sim
