@@ -76,6 +76,8 @@ def test_a_client_follows_its_password_file(cluster, monkeypatch, tmp_path, clie
         assert execute("increment", f"app/{user}", 1) == 1
         file.write_text("the second password")
         assert execute("increment", f"app/{user}", 1) == 2
+        # A scan is a new call, so the client tries the second password too early.
+        assert execute("scan", f"app/{user}", f"app/{user}!") == [[f"app/{user}", "2"]]
         administer("set", user)
         assert execute("increment", f"app/{user}", 1) == 3
 

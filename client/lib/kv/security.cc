@@ -107,12 +107,30 @@ class PasswordSecurity : public ChannelSecurity,
     return status;
   }
 
+  // Whether the store refuses the token. Returns true only once for each token, so that a file with
+  // a wrong password does not cause a login for each call.
+  bool TokenHasEnded(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (token_ == ended_token_) return false;
+    grpc::ClientContext context;
+    context.set_deadline(Clock::now() + kConnectMax);
+    context.AddMetadata("authorization", "Bearer " + token_);
+    // Every user may make this call.
+    v1::ListQuotasResponse unused;
+    grpc::Status status =
+        v1::Access::Stub(MakeChannel(address, tls_)).ListQuotas(&context, {}, &unused);
+    if (status.error_code() != grpc::StatusCode::UNAUTHENTICATED) return false;
+    ended_token_ = token_;
+    return true;
+  }
+
   // The file may change before the cluster's password does: the old one stays in use until then.
+  // A refused login is repeated after a second, or as soon as the change has ended the old token.
   void FollowPasswordFile(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (password_file_.empty() || Clock::now() < next_file_login_) return;
+    if (password_file_.empty()) return;
     auto password = tls::ReadSecret(password_file_);
-    if (password.ok() && *password != password_ && !LogIn(address, *password).ok())
-      next_file_login_ = Clock::now() + std::chrono::seconds(1);
+    if (!password.ok() || *password == password_) return;
+    if (Clock::now() < next_file_login_ && !TokenHasEnded(address)) return;
+    if (!LogIn(address, *password).ok()) next_file_login_ = Clock::now() + std::chrono::seconds(1);
   }
 
   grpc::Status AddToken(const std::string& address, Metadata* metadata) {
@@ -138,6 +156,7 @@ class PasswordSecurity : public ChannelSecurity,
   std::string password_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point next_file_login_ ABSL_GUARDED_BY(mutex_);
   std::string token_ ABSL_GUARDED_BY(mutex_);
+  std::string ended_token_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point renew_at_ ABSL_GUARDED_BY(mutex_);
 
   struct Login {
