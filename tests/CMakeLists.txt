@@ -50,10 +50,12 @@ add_subdirectory(tools)
 
 # Soaks, checkers and benchmarks spend their time in these.
 set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_memory kvd_tests_sim_workloads kvd_tests_sim_world)
-foreach(TARGET ${SIMULATOR} kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world)
+foreach(TARGET ${SIMULATOR} kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world
+    kvd_function_checks kvd_job_reference kvd_local_job)
   target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_WARM})
 endforeach()
-foreach(TARGET kvd_tests_bench_kvbench kvd_bench_data micro)
+foreach(TARGET kvd_tests_bench_kvbench kvd_bench_data micro mapreduce_data bench_worker dataflow_bench runner_bench
+    worker_bench scale)
   target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_HOT})
 endforeach()
 get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)

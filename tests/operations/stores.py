@@ -19,12 +19,14 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("KVD_BIN", SOURCE / ".build/tests/bin"))
 
 
-def until(condition, seconds=60, interval=0.05):
-    """The first true result of `condition`."""
-    end = time.monotonic() + seconds
+def until(condition, seconds=60, interval=None):
+    """The first true result of `condition`. Most conditions start a program, so without `interval`
+    the pauses grow with the time that has passed."""
+    began = time.monotonic()
     while not (result := condition()):
-        assert time.monotonic() < end, f"not within {seconds} s"
-        time.sleep(interval)
+        waited = time.monotonic() - began
+        assert waited < seconds, f"not within {seconds} s"
+        time.sleep(min(0.05 + waited / 8, 0.5) if interval is None else interval)
     return result
 
 

@@ -234,10 +234,14 @@ std::optional<int> MiniCluster::AwaitEnd(int n, int seconds) {
 }
 
 bool MiniCluster::Await(const std::function<bool()>& condition, int seconds) {
-  auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
+  using std::chrono::milliseconds;
+  const auto began = std::chrono::steady_clock::now();
   while (!condition()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    const auto waited = std::chrono::steady_clock::now() - began;
+    if (waited > std::chrono::seconds(seconds)) return false;
+    // Many conditions start a program, so the pauses grow with the time that has passed.
+    std::this_thread::sleep_for(
+        std::min<std::chrono::nanoseconds>(milliseconds(20) + waited / 8, milliseconds(300)));
   }
   return true;
 }

@@ -54,6 +54,7 @@ Rows TextOf(const std::vector<std::string>& paths, std::string_view prefix, size
   Rows rows;
   size_t taken = 0;
   for (const std::string& path : paths) {
+    if (taken >= bytes) break;
     std::string text = WithLetters(ReadAll(path));
     for (size_t at = 0; at < text.size() && taken < bytes;) {
       size_t end = std::min(text.find('\n', std::min(at + kRowBytes, text.size())), text.size());
@@ -68,7 +69,9 @@ Rows TextOf(const std::vector<std::string>& paths, std::string_view prefix, size
 }  // namespace
 
 Rows HeaderText(std::string_view prefix, size_t bytes) {
-  Rows rows = TextOf(FilesUnder("/usr/include"), prefix, bytes);
+  // NOLINTNEXTLINE(readability-identifier-naming): a constant, initialised once.
+  static const std::vector<std::string> kHeaders = FilesUnder("/usr/include");
+  Rows rows = TextOf(kHeaders, prefix, bytes);
   KVD_CHECK_MSG(BytesOf(rows) >= bytes, "/usr/include has too little text");
   return rows;
 }
