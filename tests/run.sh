@@ -5,7 +5,7 @@
 #   tests/run.sh --affected [COMMIT] [CTEST ARGUMENT ...]
 #   tests/run.sh --sanitizers [STEP ...]
 #
-# Without CTest arguments, the tests in tests/slow_tests.txt are omitted.
+# Without CTest arguments, the tests in tests/slow_tests.txt are omitted. KVD_SEED sets the first seed of the simulations.
 # --affected runs only the tests that the changes since COMMIT (default: HEAD) can affect. --long runs tests/long.sh
 # afterwards: what takes too long for every change. --sanitizers runs tests/sanitizers.sh instead.
 set -euo pipefail
@@ -21,14 +21,15 @@ case "${1:-}" in
     [[ ${1:--} == -* ]] || { since=$1; shift; }
     ;;
 esac
-deploy/install-packages.sh test
-cmake --preset tests >/dev/null
+echo "== Building the product and the tests"
+build_tests
 if [ -n "$since" ]; then
   affected=$(python3 -B tests/tools/affected.py .build/tests "$since")
   set -- -R "^(${affected//$'\n'/|})\$" "$@"
 fi
 [ $# -gt 0 ] || set -- -E "$(slow_tests)"
-cmake --build --preset tests
+export KVD_SEED=${KVD_SEED:-$(source_seed)}
+echo "== Testing; the simulations begin at seed $KVD_SEED"
 status=0
 run_ctest .build/tests "$@" || status=$?
 # Steps that could not run here are reported, and are no failure.

@@ -40,8 +40,7 @@ kvd_library(kvd_job_fixture
 add_dependencies(kvd_job_fixture kvd-worker test_worker hostile_worker)
 kvd_test(job_test SRCS jobs/job_output_test.cc jobs/job_recipes_test.cc jobs/job_test.cc DEPS kvd_job_fixture)
 kvd_test(job_fault_test SRCS jobs/job_fault_test.cc DEPS kvd_job_fixture)
-# Jobs run at idle priority, so other tests would leave them little processor time.
-set_tests_properties(job_test job_fault_test PROPERTIES RUN_SERIAL ON TIMEOUT 900)
+set_tests_properties(job_test job_fault_test PROPERTIES TIMEOUT 900)
 kvd_test(job_input_test SRCS jobs/job_hostile_test.cc jobs/job_input_test.cc DEPS kvd_job_fixture)
 kvd_test(job_crash_test SRCS jobs/job_crash_test.cc DEPS kvd_job_fixture)
 add_library(kvd_crashing_search MODULE preload/crashing_search.cc)

@@ -49,20 +49,35 @@ run_steps() {
   [ ${#incomplete[@]} = 0 ] || return $NOT_RUN
 }
 
+# build_tests: installs the missing packages, and builds the product and the tests in .build/tests.
+build_tests() {
+  deploy/install-packages.sh test && cmake --preset tests >/dev/null || return
+  NINJA_STATUS='[%f/%t, %e s] ' cmake --build --preset tests
+}
+
+# source_seed: prints a seed that changes with the committed code of the product, and with nothing else. Each change thus
+# meets new seeds, and all runs of the same code have the same result.
+source_seed() {
+  local sum
+  sum=$(git ls-tree HEAD proto raft shardctrler mapreduce server 2>/dev/null | cksum | cut -d ' ' -f 1)
+  echo $((sum % 100000000 + 1))
+}
+
 # run_ctest BUILD_DIRECTORY [CTEST ARGUMENT ...]: runs tests, lists the skipped cases, and prints the totals.
 run_ctest() {
   local status=0 whole_output=100000000
   rm -f "$1/junit.xml"
-  # Tests of real stores wait for timers about half of the time.
-  ctest --test-dir "$1" -j $(($(nproc) * 2)) --output-on-failure --no-tests=error --output-junit junit.xml \
+  # tests/needs.txt counts in quarters of a core. The fifth keeps a core busy while tests wait.
+  ctest --test-dir "$1" -j $(($(nproc) * 5)) --output-on-failure --no-tests=error --output-junit junit.xml \
     --test-output-size-passed $whole_output --test-output-size-failed $whole_output "${@:2}" || status=$?
   # Options such as -N run no test.
   [ ! -e "$1/junit.xml" ] || python3 -B tests/tools/report.py "$1" || status=1
   return $status
 }
 
-# slow_tests: prints a regular expression that matches the tests in tests/slow_tests.txt.
-slow_tests() { echo "^($(grep '^[a-z]' tests/slow_tests.txt | paste -sd '|'))\$"; }
+# tests_listed_in FILE: prints a regular expression that matches the tests that the file names.
+tests_listed_in() { echo "^($(grep '^[a-z]' "$1" | paste -sd '|'))\$"; }
+slow_tests() { tests_listed_in tests/slow_tests.txt; }
 
 # minimal_debian SUITE DIRECTORY: installs a minimal Debian root, unless the directory has one already.
 minimal_debian() {
