@@ -12,7 +12,7 @@ import pathlib
 import re
 import sys
 
-from registered import SOURCE, Test, git, read_tests
+from registered import SOURCE, Test, git, read_tests, read_units
 
 # It reads the whole source tree, and takes a second.
 ALWAYS = {"layout_test"}
@@ -39,12 +39,15 @@ class Graph:
         by_name = collections.defaultdict(list)
         for file in code:
             by_name[file.name].append(str(file))
-        for file in (*code, *build.glob("**/Unity/unity_*")):
-            if file.suffix != ".o":
-                for header in re.findall(r'^#\s*include ["<](.+?)[">]', file.read_text(), re.M):
-                    for path in by_name[os.path.basename(header)]:
-                        if path.endswith("/" + header.lstrip("./")):
-                            self.users[path].add(str(file))
+        for file in code:
+            for header in re.findall(r'^#\s*include ["<](.+?)[">]', file.read_text(), re.M):
+                for path in by_name[os.path.basename(header)]:
+                    if path.endswith("/" + header.lstrip("./")):
+                        self.users[path].add(str(file))
+        for name, members in read_units(build).items():
+            for member in members:
+                folder = build / "units" if member.startswith("../") else source
+                self.users[os.path.normpath(folder / member)].add(f"{build}/units/{name}.cc")
 
     def reached_from(self, path: str) -> set[str]:
         found, pending = {path}, [path]

@@ -1,23 +1,30 @@
 """The selection of tests, on a small project that CMake configures as a unity build."""
 import pathlib
+import shlex
 import subprocess
 import tempfile
 import unittest
 
 from affected import ALWAYS, Selector
+from registered import SOURCE
 
 PROJECT = {
     ".gitignore": "/build/",
     "CMakeLists.txt": """
         cmake_minimum_required(VERSION 3.25)
         project(small CXX)
-        set(CMAKE_UNITY_BUILD ON)
+        set(KVD_UNITY ON)
+        set(KVD_UNIT_FILES_MAX 10)
+        include(${KVD}/deploy/cmake/unity.cmake)
         enable_testing()
         add_library(raft raft/log.cc)
         add_library(sim tests/sim/world.cc)
         add_executable(kvd server/main.cc)
         target_link_libraries(kvd raft)
-        add_subdirectory(tests)""",
+        add_subdirectory(tests)
+        kvd_compile_together(raft)
+        kvd_compile_together(raft_tests)
+        kvd_write_units()""",
     "tests/CMakeLists.txt": """
         add_executable(raft_tests raft/log_test.cc raft/vote_test.cc)
         target_link_libraries(raft_tests raft)
@@ -52,7 +59,8 @@ class Affected(unittest.TestCase):
         for name, text in PROJECT.items():
             (source / name).parent.mkdir(parents=True, exist_ok=True)
             (source / name).write_text(text)
-        subprocess.run("git init -q && cmake -G Ninja -B build -DCMAKE_CXX_COMPILER_WORKS=ON",
+        subprocess.run("git init -q && cmake -G Ninja -B build -DCMAKE_CXX_COMPILER_WORKS=ON "
+                       f"-DKVD={shlex.quote(str(SOURCE))}",
                        shell=True, cwd=source, check=True, capture_output=True)
         cls.selector = Selector(source, source / "build")
 

@@ -28,6 +28,13 @@ def git(source: pathlib.Path, *arguments: str) -> list[str]:
     return subprocess.check_output(["git", "-C", source, *arguments], text=True).splitlines()
 
 
+def read_units(build: pathlib.Path) -> dict[str, list[str]]:
+    """The source files of each compilation unit (deploy/cmake/unity.cmake), by its name."""
+    path = build / "units/list.cmake"
+    lines = re.findall(r"^unit\((\S+) (.*)\)$", path.read_text() if path.exists() else "", re.M)
+    return {name: files.split() for name, files in lines}
+
+
 def read_tests(build: pathlib.Path, folder: str = "") -> list[Test]:
     """Reads CTest's input files. `ctest --show-only` would overwrite the log of the last run."""
     path = build / folder / "CTestTestfile.cmake"
