@@ -12,7 +12,7 @@
 #   patroni                what tests/long.sh patroni needs, alone
 #   machines               what the steps of tests/long.sh with minimal Debian roots need, alone
 #   arm64                  as test, and a cross compiler and an emulator
-#   sanitizers             as test, and clang with its tools
+#   sanitizers             as test, and clang's sanitizers and coverage tools
 #
 # Servers among them (prometheus, etcd, redis, postgresql, patroni) are wanted as programs: none is started as a service.
 set -euo pipefail
@@ -29,13 +29,13 @@ tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3
   etcd-server etcd-client golang-go golang-google-grpc-dev golang-google-protobuf-dev golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
   chromium chromium-driver python3-selenium postgresql python3-psycopg2)
-lint=(git clang-format clang-tidy shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
+lint=(git clang-format clang-tidy-22 shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
 bench=(redis-server redis-tools golang-mongodb-mongo-driver-dev linux-perf)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql)
 patroni=(postgresql patroni python3-etcd)
 node=(nodejs npm)
-sanitizers=(clang-format libclang-rt-19-dev llvm-19)
+sanitizers=(libclang-rt-19-dev llvm-19)
 list=0
 [ "${1:-}" != --list ] || { list=1; shift; }
 case "${1:-}" in
@@ -84,6 +84,15 @@ if [ "$(id -u)" != 0 ]; then
 fi
 echo "Installing ${#missing[@]} Debian packages: ${missing[*]}"
 log=$(mktemp)
+show_progress() {
+  local line count=0
+  while read -r line; do
+    case $line in
+      *" newly installed"*) echo "With their dependencies: $line" ;;
+      Unpacking*) ((++count % 50)) || echo "$count packages are unpacked" ;;
+    esac
+  done
+}
 # What Debian asks before a package starts a service. One that is there already is the machine's own.
 policy=/usr/sbin/policy-rc.d
 if [ ! -e $policy ]; then
@@ -92,7 +101,8 @@ if [ ! -e $policy ]; then
   trap '"${as_root[@]}" rm -f $policy' EXIT
 fi
 if ! { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update &&
-       "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}"; } >"$log" 2>&1; then
+       "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${missing[@]}"; } 2>&1 |
+  tee "$log" | show_progress; then
   tail -n 15 "$log" >&2
   echo "$0: could not install the packages; the whole log is $log" >&2
   exit 1

@@ -6,18 +6,19 @@
 #   format    clang-format and gofmt over the whole tree, in seconds
 #   scripts   shellcheck and flake8 over scripts; mypy over the Python sources; tsc and Biome over the web console;
 #             whether the code that mutants replace is still there
-#   tidy      clang-tidy over C++ files, several of a library at a time. Uses the compile commands and generated headers
-#             of tests/run.sh. A file that has passed, on this machine or in the commit $tidied, is checked again when it,
-#             its header or the rules have changed; its path and its #include "..." lines do not count. In a clone without
-#             that commit, one run checks at most TIDY_FILES_MAX (20) files, and reports the others as not checked
+#   tidy      clang-tidy over C++ files, several of a unit at a time. Uses the compile commands and generated headers of
+#             tests/run.sh. A file that has passed, on this machine or in the commit $tidied, is checked again when it or
+#             its header has changed; its path and its #include "..." lines do not count. In a clone without that commit,
+#             one run checks at most TIDY_FILES_MAX (20) files, and reports the others as not checked.
+#             TIDY_SINCE=none TIDY_FILES_MAX=9999 checks all files
 #
 # The files in tests/tools/old_files.txt predate shellcheck, flake8 and clang-tidy, which leave them alone.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
 show_help "${1:-}"
-# A commit of main that has passed the step tidy. Without it a new machine takes an hour for that step.
-tidied=05d51f87
+# A commit of main that has passed the step tidy. Without it, a new machine would check every file.
+tidied=${TIDY_SINCE:-54776420}
 build=.build/tests
 
 step_format() {
@@ -36,10 +37,10 @@ step_scripts() {
   tests/mutants/mutants.py --check
 }
 
-# The arguments are a line of tidy_units.py. gcc's options are not all clang's. A header has the compile command of a
-# file with a similar name, which may not see all that the header includes.
+# The arguments are a line of tidy_units.py. A header has the compile command of a file with a similar name, which may not
+# see all that the header includes. Version 22 does not match its checks against system headers, which is several times faster.
 tidy_unit() {
-  clang-tidy -p "$build" --quiet --extra-arg=-Wno-unknown-warning-option --extra-arg=-Qunused-arguments \
+  clang-tidy-22 -p "$build/tidy" --config-file .clang-tidy --quiet --extra-arg=-w --extra-arg=-Qunused-arguments \
     --extra-arg="-I$PWD" --extra-arg="-I$PWD/client/include" --extra-arg="-isystem$PWD/$build/proto/gen" \
     --header-filter="$new_pattern" "${*: -1}" && tests/tools/lint_files.py tidied "${@:1:$#-1}"
 }

@@ -65,10 +65,12 @@ def fingerprint(file: str, read: Callable[[str], bytes] = read_file) -> str:
 
 
 def fingerprints_of(commit: str) -> set[str]:
-    archive = subprocess.check_output(["git", "archive", commit, "*.cc", "*.h", ".clang-tidy"])
+    """New rules apply to a file when it changes, so they count as those of the commit."""
+    archive = subprocess.check_output(["git", "archive", commit, "*.cc", "*.h"])
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
         files = {member.name: content.read() for member in tar
                  if (content := tar.extractfile(member))}
+    files[".clang-tidy"] = read_file(".clang-tidy")
     return {fingerprint(file, lambda part: files.get(part, b"")) for file in files}
 
 

@@ -29,7 +29,7 @@ class Repository(unittest.TestCase):
             shutil.copy(SOURCE / "tests" / name, self.root / "tests" / name)
         self.write(".gitignore", "/.build/")
         self.write("tests/tools/old_files.txt", "".join(f"tests/{name}\n" for name in COPIED))
-        self.write(".build/tests/.keep", "")
+        self.write(".build/tests/compile_commands.json", "[]")
         for name in "deploy/install-packages.sh", "../bin/cmake":
             self.script(name, "")
         self.shell("git init -q")
@@ -109,7 +109,8 @@ class Steps(Repository):
 class Lint(Repository):
     def setUp(self):
         super().setUp()
-        self.script("../bin/clang-tidy", 'echo "${*: -1}" >>.build/ran; ! grep -q bad "${*: -1}"')
+        self.script("../bin/clang-tidy-22",
+                    'echo "${*: -1}" >>.build/ran; ! grep -q bad "${*: -1}"')
         self.write(".clang-tidy", "")
         self.write("a/old.cc", "bad\n")
         self.shell("echo a/old.cc >>tests/tools/old_files.txt")

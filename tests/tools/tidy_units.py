@@ -1,44 +1,60 @@
 #!/usr/bin/env python3
-"""Groups source files into translation units for clang-tidy, as the unity build groups them.
+"""Groups source files into translation units for clang-tidy, as the build groups them.
 
   tidy_units.py BUILD_DIRECTORY FILE ...
 
-Prints a line for each unit: its members, then the file to check. Most of clang-tidy's time goes
-into library headers, which the members of a unit share.
+Prints a line for each unit, the largest first: its members, then the file to check. The units and
+their compile commands are written to BUILD_DIRECTORY/tidy. The members of a unit share the time
+that it takes to parse their headers.
 """
+import json
 import os
 import pathlib
 import re
+import shutil
 import sys
 
-
-def wrap(members: list[str], neighbour: pathlib.Path, name: str) -> pathlib.Path:
-    """Writes a file that includes the members, and gets the compile command of its neighbour."""
-    # Clang's analyzer examines included source files only in a file with this name.
-    unit = neighbour.with_name(f"UnifiedSource_{name}")
-    unit.write_text("".join(
-        f'#include "{os.path.abspath(file)}"  // NOLINT(bugprone-suspicious-include)\n'
-        for file in members))
-    return unit
+from registered import read_units
 
 
-def main():
+def includable(file: str, folder: pathlib.Path) -> pathlib.Path:
+    """The file, or for a test a copy with a namespace of its own, as write_units.cmake makes it."""
+    if not file.endswith("_test.cc"):
+        return pathlib.Path(file).resolve()
+    scope = re.sub(r"\W", "_", file)
+    copy = folder / file
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    copy.write_text(re.sub(r"(?m)^(namespace kvd[a-z_:]*) {$", rf"\1::{scope} {{",
+                           pathlib.Path(file).read_text()))
+    return copy
+
+
+def main() -> None:
     build, remaining = pathlib.Path(sys.argv[1]).resolve(), set(sys.argv[2:])
-    # Test files that the build joins have no compile command either. Each is checked alone.
-    for joined in sorted(build.glob("**/joined_*.cc")):
-        for file in re.findall(r'^#line 1 "(.*)"', joined.read_text(), re.M):
-            if file in remaining:
-                remaining.remove(file)
-                print(file, wrap([file], joined, f"{os.path.basename(file)[:-3]}_{joined.name}"))
-    for unity in sorted(build.glob("**/Unity/unity_*_cxx.cxx")):
-        included = map(os.path.relpath, re.findall(r'^#include "(.*)"', unity.read_text(), re.M))
-        members = [file for file in included if file in remaining]
+    folder = build / "tidy"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    commands = json.loads((build / "compile_commands.json").read_text())
+    command_of = {os.path.basename(one["file"]): one for one in commands}
+    lines = []
+    for name, files in read_units(build).items():
+        members = [file for file in files if file in remaining]
         if not members:
             continue
         remaining -= set(members)
-        print(*members, wrap(members, unity, unity.name))
-    for file in sorted(remaining):
-        print(file, file)
+        # Clang's analyzer examines included source files only in a file with this name.
+        unit = folder / f"UnifiedSource_{name}.cc"
+        unit.write_text("".join(
+            f'#include "{includable(file, folder)}"  // NOLINT(bugprone-suspicious-include)\n'
+            for file in members))
+        built = command_of[f"{name}.cc"]
+        commands.append({"directory": built["directory"], "file": str(unit),
+                         "command": built["command"].replace(built["file"], str(unit))})
+        lines.append([*members, str(unit)])
+    (folder / "compile_commands.json").write_text(json.dumps(commands))
+    lines += [[file, file] for file in sorted(remaining)]
+    for line in sorted(lines, key=lambda line: -sum(map(os.path.getsize, line[:-1]))):
+        print(*line)
 
 
 if __name__ == "__main__":
