@@ -1,5 +1,4 @@
 # Real clusters that follow each other: docs/internals/testing/testing-processes.md.
 kvd_python_tests(failover roles)
-foreach(TEST failover_test roles_test)
-  set_property(TEST ${TEST} PROPERTY ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${PROJECT_SOURCE_DIR}/tests/backup)
-endforeach()
+set_property(TEST failover_test roles_test APPEND PROPERTY ENVIRONMENT
+  PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations:${PROJECT_SOURCE_DIR}/tests/backup)
