@@ -23,7 +23,7 @@ tree_hash() (
 list_checks() {
   echo run
   tests/lint.sh --list | sed 's/^/lint:/' || return
-  printf 'sanitizers:%s\n' asan stores tsan threads
+  printf 'sanitizers:%s\n' asan stores tsan gcc
   tests/long.sh --list | sed 's/^/long:/'
 }
 

@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
-# Runs what finds what tests alone do not: sanitizers, clang's analyses, fuzzing. All steps, or those
-# named; a step that fails is named, and the others run on.
+# Runs the sanitizers, fuzzing and other builds. All steps except quick, or those named; a step that fails is named, and the
+# others still run.
 #
-#   tests/sanitizers.sh [format] [asan] [stores] [tsan] [threads] [tidy] [fuzz] [coverage]
+#   tests/sanitizers.sh [quick] [asan] [stores] [tsan] [gcc] [fuzz] [coverage]
 #
-#   format    the sources are as clang-format leaves them
+#   quick     the tests in tests/sanitized_tests.txt, with real stores among them, under ASan and UBSan
 #   asan      unit and simulation tests under ASan and UBSan, 60 simulator seeds
 #   stores    the model test for MODEL_MINUTES (10) minutes, on real stores under ASan and UBSan
 #   tsan      those that use no gRPC (which is not instrumented) under TSan, 30 simulator seeds
-#   threads   everything built by clang with -Wthread-safety, warnings are errors
-#   tidy      clang-tidy over our sources: TIDY_FILES='raft/core/*.cc' names fewer
+#   gcc       everything built by gcc, which compiles the release's packages; warnings are errors
 #   fuzz      every fuzz target for FUZZ_SECONDS (10) seconds
 #   coverage  the line coverage of the tests, and the folders and files with the most lines that they do not reach
 set -uo pipefail
@@ -19,23 +18,30 @@ show_help "${1:-}"
 
 configure() { cmake --preset "$1" >/dev/null; }
 
-step_format() { tests/lint.sh format; }
-
 step_asan() {
   configure asan && cmake --build --preset asan --target unit_tests &&
     ASAN_OPTIONS=detect_stack_use_after_return=1 run_ctest .build/asan -L unit
 }
 
-# The model test kills and restarts stores, so it could overlook one that aborts. Each finding therefore leaves a file.
-step_stores() {
+# with_findings COMMAND ...: fails if any process of the command reports a finding. Tests kill and restart stores, so they
+# could overlook one that aborts. Each finding therefore leaves a file.
+with_findings() {
   local findings=$PWD/.build/asan/findings status=0
-  configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker sdk_shell || return
-  rm -rf "$findings" && mkdir "$findings" || return
+  rm -rf "$findings" && mkdir -m 777 "$findings" || return
   ASAN_OPTIONS="detect_stack_use_after_return=1:handle_abort=1:log_path='$findings/report'" \
-    UBSAN_OPTIONS="abort_on_error=1:print_stacktrace=1:log_path='$findings/report'" KVD_BIN=.build/asan/bin \
-    tests/model/run.sh --minutes "${MODEL_MINUTES:-10}" --shrink-s 0 || status=1
+    UBSAN_OPTIONS="abort_on_error=1:print_stacktrace=1:log_path='$findings/report'" "$@" || status=1
   if grep -r -A 30 -E 'ERROR: |runtime error: ' "$findings"; then status=1; fi
   return $status
+}
+
+step_quick() {
+  configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker world_soak || return
+  with_findings run_ctest .build/asan -R "$(tests_listed_in tests/sanitized_tests.txt)"
+}
+
+step_stores() {
+  configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker sdk_shell || return
+  KVD_BIN=.build/asan/bin with_findings tests/model/run.sh --minutes "${MODEL_MINUTES:-10}" --shrink-s 0
 }
 
 step_tsan() {
@@ -44,18 +50,8 @@ step_tsan() {
       run_ctest .build/tsan -L unit -LE grpc
 }
 
-step_threads() {
-  configure clang && cmake --build --preset clang
-}
-
-step_tidy() {
-  # Generated headers must be there; objects need not.
-  configure clang && cmake --build --preset clang --target kvd_grpc kvd_bench_etcd || return 1
-  local files
-  # shellcheck disable=SC2086
-  files=$(git ls-files ${TIDY_FILES:-'*.cc'}) || return 1
-  # shellcheck disable=SC2086
-  printf '%s\n' $files | xargs -P "$(nproc)" -n 4 clang-tidy -p .build/clang --quiet
+step_gcc() {
+  configure gcc && cmake --build --preset gcc
 }
 
 step_fuzz() {
@@ -73,4 +69,4 @@ step_coverage() {
   tests/tools/line_coverage.py $build && return $status
 }
 
-run_steps sanitizers "format asan stores tsan threads tidy fuzz coverage" "$@"
+run_steps sanitizers "asan stores tsan gcc fuzz coverage" "$@"

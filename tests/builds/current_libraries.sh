@@ -19,7 +19,7 @@ fi
 # Nor has it libpg_query.
 install -D -m 644 -t "$prefix/include" /usr/include/pg_query.h
 install -D -m 644 -t "$prefix/lib" "/usr/lib/$(gcc -print-multiarch)/libpg_query.a"
-export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix
+export PATH=$prefix/bin:$PATH CMAKE_PREFIX_PATH=$prefix CXX=c++
 cmake --preset tests -B .build/conda -DKVD_WERROR=OFF >/dev/null
 cmake --build .build/conda
 echo "skipped: the tests that link with the released SDKs, which need Debian 12's libraries"
