@@ -80,9 +80,9 @@ say "Installing what is missing"
 deploy/install-packages.sh build
 echo "All packages are there."
 
-say "Building a release"
+say "Building a release: about seven minutes on two cores"
 cmake --preset release >/dev/null
-cmake --build --preset release --target kvd kvctl kvd-worker
+NINJA_STATUS='[%f/%t, %e s] ' cmake --build --preset release --target kvd kvctl kvd-worker
 
 say "Starting one store on loopback, data in $home"
 mkdir -p "$home"
