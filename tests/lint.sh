@@ -48,15 +48,15 @@ export -f tidy_unit
 
 step_tidy() {
   local untidied headers pending unchecked=() limit=${TIDY_FILES_MAX:-20}
-  untidied=$(tests/tools/lint_files.py untidied $tidied) || return
+  untidied=$(tests/tools/lint_files.py untidied "$tidied") || return
   [ -n "$untidied" ] || return 0
   mapfile -t pending <<<"$untidied"
   if ! git cat-file -e "$tidied^{commit}" 2>/dev/null; then
     unchecked=("${pending[@]:limit}") pending=("${pending[@]:0:limit}")
   fi
-  # Headers that are not new are left alone.
-  headers=$(tests/tools/lint_files.py new '*.h' ':(exclude,glob)tests/released/*/**') || return
-  new_pattern="/($(printf '%s\n' "$headers" "${pending[@]}" | sed 's/\./\\./g' | paste -sd '|'))\$"
+  # Findings in other headers are reported when those change.
+  headers=$(tests/tools/lint_files.py new "${pending[@]/%.cc/.h}") || return
+  new_pattern="/($(printf '%s\n' ${headers:+"$headers"} "${pending[@]}" | sed 's/\./\\./g' | paste -sd '|'))\$"
   export new_pattern build
   tests/tools/tidy_units.py "$build" "${pending[@]}" | xargs -r -P "$(nproc)" -L 1 bash -c 'tidy_unit "$@"' tidy \
     2> >(grep -v ' warnings\? generated\.$' >&2) || return
