@@ -48,14 +48,15 @@ add_subdirectory(sql)
 add_subdirectory(standby)
 add_subdirectory(tools)
 
-# Soaks, checkers and benchmarks spend their time in these.
-set(SIMULATOR kvd_tests_sim_harness kvd_tests_sim_memory kvd_tests_sim_workloads kvd_tests_sim_world)
-foreach(TARGET ${SIMULATOR} kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world
-    kvd_function_checks kvd_job_reference kvd_local_job)
+# Soaks, checkers and benchmarks spend their time in these. The linker keeps the first copy of a template, so the libraries
+# that precede them in a program are optimised too.
+foreach(TARGET kvd_tests_sim_harness kvd_tests_sim_workloads kvd_tests_sim_world kvd_tests_sim_backup kvd_tests_sim_bursts
+    kvd_tests_sim_standby kvd_scenario_world kvd_busy_store kvd_check kvd_core_harness kvd_core_chaos kvd_jobs_world
+    kvd_function_checks kvd_job_reference kvd_local_job kvd_program_options kvd_test_main kvd_test_paths)
   target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_WARM})
 endforeach()
-foreach(TARGET kvd_tests_bench_kvbench kvd_bench_data micro mapreduce_data bench_worker dataflow_bench runner_bench
-    worker_bench scale)
+foreach(TARGET kvd_tests_sim_memory kvd_tests_bench_kvbench kvd_bench_data micro mapreduce_data bench_worker dataflow_bench
+    runner_bench worker_bench scale)
   target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_HOT})
 endforeach()
 get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
