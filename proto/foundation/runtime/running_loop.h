@@ -36,8 +36,9 @@ inline bool IsElsewhere(const Loop* loop) {
 // runs it yet or any more.
 bool MayUse(const Loop* loop);
 
-// Stands at the entrances of components that live on a loop. A use from another loop would be a data
-// race, and ends the process. The simulator detects it too, although one thread runs all loops.
+// Stands at the entrances of components that live on a loop. A use from another loop would be a
+// data race, and ends the process. The simulator detects it too, although one thread runs all
+// loops.
 #define KVD_CHECK_LOOP(loop) KVD_CHECK_MSG(::kvd::MayUse(loop), "used by another loop's thread")
 
 // `callback` as a component on `loop` may call it: if another loop runs now, it is called there
