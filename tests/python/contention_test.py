@@ -1,12 +1,8 @@
-"""Contended transactions whose keys are in two groups. With -s it prints the store's CPU time."""
+"""Contended transactions whose keys are in two groups. The benchmark `contention` times them."""
 import asyncio
 import concurrent.futures
-import contextlib
-import os
-import pathlib
 import random
 import threading
-import time
 
 import pytest
 
@@ -15,16 +11,6 @@ import kvd
 from stores import until
 
 KEYS = [f"{prefix}/{n}" for prefix in ("b", "w") for n in range(150)]
-
-
-@contextlib.contextmanager
-def measured(cluster, name):
-    def cpu():
-        stat = pathlib.Path(f"/proc/{cluster.processes[1].pid}/stat").read_text()
-        return sum(map(int, stat.rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
-    before, began = cpu(), time.monotonic()
-    yield
-    print(f"\n{name}: {cpu() - before:.2f} s of CPU in {time.monotonic() - began:.2f} s")
 
 
 def concurrently(cluster, body, producers, each=1):
@@ -48,8 +34,7 @@ def test_a_counter_in_another_group(two_groups, counter, reads):
         txn.put(f"a/{counter}/{n}", "x")
         txn.increment(counter.format(n))
 
-    with measured(two_groups, counter):
-        concurrently(two_groups, order, 1000)
+    concurrently(two_groups, order, 1000)
     with kvd.connect(two_groups.address(), timeout=60) as db:
         assert sum(int(value) for _, value in db.scan(counter.format(""))) == 1000
         assert db.count(f"a/{counter}/") == 1000
@@ -60,8 +45,7 @@ def test_producers_of_a_queue_in_another_group(two_groups):
         txn.put(f"a/order/{n}", "x")
         await db.queue("queue").push_in(txn, f"item {n}")
 
-    with measured(two_groups, "push_in"):
-        concurrently(two_groups, order, 128, each=4)
+    concurrently(two_groups, order, 128, each=4)
     with kvd.connect(two_groups.address(), timeout=60) as db:
         items = [value for _, value in db.scan("queue") if value.startswith(b"item")]
     assert sorted(items) == sorted(b"item %d" % n for n in range(512))
@@ -85,9 +69,8 @@ def test_a_large_transaction_commits_beside_small_writers(two_groups, driver):
         writers = [pool.submit(write, seed) for seed in range(24)]
         try:
             until(lambda: len(written) > 200)
-            with measured(two_groups, "300 keys, five times"):
-                for _ in range(5):
-                    execute("transact", [["increment_all", prefix, 150] for prefix in ("b/", "w/")])
+            for _ in range(5):
+                execute("transact", [["increment_all", prefix, 150] for prefix in ("b/", "w/")])
         finally:
             stop.set()
         for writer in writers:

@@ -1,6 +1,6 @@
 """Each operation of each client succeeds although it begins just as a store freezes.
 
-With -s it prints the seconds that each one took.
+The benchmark `frozen` checks the seconds that each one takes.
 """
 import base64
 import concurrent.futures
@@ -156,8 +156,8 @@ def long_cases(trial):
             *((trial.etcd, name) for name in etcd_commands(""))]
 
 
-@pytest.fixture(scope="module")
-def cluster():
+@contextlib.contextmanager
+def three_groups():
     with EtcdCluster(3) as cluster:
         until(lambda: len(cluster.json("group", "list")[0]["groups"]) == 3, 120)
         cluster.settle()
@@ -165,10 +165,8 @@ def cluster():
         yield cluster
 
 
-@pytest.mark.parametrize("victim", [CONTROLLER, LEADER, FOLLOWER],
-                         ids=["controller", "leader", "follower"])
-@pytest.mark.parametrize("table", [short_cases, long_cases])
-def test_operations_bypass_a_frozen_store(cluster, victim, table):
+def run_beside_frozen_store(cluster, victim, table):
+    """Returns the seconds of the operations, by client and name."""
     for group, store in ((1, CONTROLLER), (2, LEADER), (3, LEADER)):
         until(lambda: "OK" in cluster.ctl("member", "transfer", store, "--group", group, code=None))
     trial = Trial(cluster, victim)
@@ -187,9 +185,22 @@ def test_operations_bypass_a_frozen_store(cluster, victim, table):
         finally:
             trial.go.set()
             cluster.processes[victim].send_signal(signal.SIGCONT)
-    print("", *sorted(trial.seconds.items()), sep="\n")
     for task in tasks:
         task.result()
+    return trial.seconds
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with three_groups() as cluster:
+        yield cluster
+
+
+@pytest.mark.parametrize("victim", [CONTROLLER, LEADER, FOLLOWER],
+                         ids=["controller", "leader", "follower"])
+@pytest.mark.parametrize("table", [short_cases, long_cases])
+def test_operations_bypass_a_frozen_store(cluster, victim, table):
+    run_beside_frozen_store(cluster, victim, table)
 
 
 def test_a_resumed_controller_does_not_report_the_others_as_down(cluster):
