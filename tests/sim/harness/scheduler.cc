@@ -1,18 +1,22 @@
 #include "tests/sim/harness/scheduler.h"
 
+#include <algorithm>
+
 #include "proto/foundation/base/check.h"
 
 namespace kvd::sim {
 
 void Scheduler::At(MonotonicTime when, Task task) {
-  queue_.push({std::max(when, now_), order_++, std::make_shared<Task>(std::move(task))});
+  queue_.push_back({std::max(when, now_), order_++, std::make_unique<Task>(std::move(task))});
+  std::push_heap(queue_.begin(), queue_.end(), std::greater<>());
 }
 
 bool Scheduler::RunOne() {
   if (queue_.empty()) return false;
   RunsLoop nobody(nullptr);  // until a loop's task begins
-  Event event = queue_.top();
-  queue_.pop();
+  std::pop_heap(queue_.begin(), queue_.end(), std::greater<>());
+  Event event = std::move(queue_.back());
+  queue_.pop_back();
   now_ = event.when;
   ++events_;
   (*event.task)();
@@ -21,7 +25,7 @@ bool Scheduler::RunOne() {
 }
 
 void Scheduler::RunUntil(MonotonicTime end) {
-  while (!queue_.empty() && queue_.top().when <= end) RunOne();
+  while (!queue_.empty() && queue_.front().when <= end) RunOne();
   now_ = std::max(now_, end);
 }
 

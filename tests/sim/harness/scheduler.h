@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <queue>
 #include <vector>
 
 #include "proto/foundation/runtime/attempt.h"
@@ -43,7 +42,7 @@ class Scheduler {
   struct Event {
     MonotonicTime when;
     uint64_t order;
-    std::shared_ptr<Task> task;
+    std::unique_ptr<Task> task;
     bool operator>(const Event& other) const {
       return when != other.when ? when > other.when : order > other.order;
     }
@@ -53,7 +52,7 @@ class Scheduler {
   MonotonicTime now_{std::chrono::hours(1)};
   uint64_t events_ = 0;
   uint64_t order_ = 0;
-  std::priority_queue<Event, std::vector<Event>, std::greater<>> queue_;
+  std::vector<Event> queue_;  // a heap; std::priority_queue cannot move an element out
 };
 
 // Thrown by what runs on a loop: its process ends there and then.
