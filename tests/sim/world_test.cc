@@ -37,6 +37,20 @@ TEST(World, RunsWithoutFaults) {
   }
 }
 
+// Most seeds of world_soak also have this option.
+TEST(World, EmptyRangesChangeNoScan) {
+  WorldReport all;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    World world({.seed = seed,
+                 .faults = seed % 3 != 0,
+                 .outputs = seed % 2 == 0,
+                 .all_empty_ranges = true});
+    all += world.Run();
+  }
+  EXPECT_GT(all.scans, 0u);
+  EXPECT_GT(all.empty_ranges, 0u);
+}
+
 TEST(World, OutputsOfJobsAreSeenWholeOrNotAtAll) {
   WorldReport all;
   for (uint64_t seed = 1; seed <= 10; ++seed) {

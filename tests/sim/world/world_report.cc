@@ -48,6 +48,7 @@ constexpr WorldCounter kCounters[] = {
     {"changes of replicas", &WorldReport::replica_changes},
     {"stores drained", &WorldReport::drained},
     {"scans", &WorldReport::scans},
+    {"empty ranges", &WorldReport::empty_ranges},
     {"multi-gets", &WorldReport::multi_gets},
     {"reads after writes", &WorldReport::reads_after_writes},
     {"keys that ended", &WorldReport::keys_ended},

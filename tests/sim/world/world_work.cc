@@ -121,6 +121,19 @@ void RememberEmptyRanges(const NodeProcess& process) {
 }  // namespace
 
 // A scan at whichever store; what it gives is compared with what was written.
+void World::KeepAllEmptyRanges() {
+  for (auto& [id, store] : stores_) {
+    if (!store->running()) continue;
+    for (const auto& [group, local] : store->node().groups().all()) {
+      storage::EmptyRanges* empty = local.group->empty_ranges();
+      if (empty == nullptr) continue;
+      empty->SetWorth(1);
+      report_.empty_ranges = std::max<uint64_t>(report_.empty_ranges, empty->size());
+    }
+  }
+  scheduler_.After(milliseconds(20), [this] { KeepAllEmptyRanges(); });
+}
+
 void World::ScheduleScan() {
   scheduler_.After(milliseconds(operation_random_.Between(100, 1500)), [this] {
     if (!working_ || clients_.empty()) return;
