@@ -28,7 +28,7 @@ tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3
   xz-utils zstd iproute2 nftables iptables strace elfutils e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-google-grpc-dev golang-google-protobuf-dev golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
-  chromium chromium-driver python3-selenium postgresql python3-psycopg2)
+  chromium-headless-shell chromium-driver python3-selenium postgresql python3-psycopg2)
 lint=(git clang-format clang-tidy-22 shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
 bench=(redis-server redis-tools golang-mongodb-mongo-driver-dev linux-perf)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)

@@ -17,7 +17,7 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
 class Browser(webdriver.Chrome):
     def __init__(self):
         options = webdriver.ChromeOptions()
-        options.binary_location = shutil.which("chromium")
+        options.binary_location = shutil.which("chromium-headless-shell")
         options.accept_insecure_certs = True  # the tests' own CA
         options.ignore_local_proxy_environment_variables()
         for flag in FLAGS + ["--no-sandbox"] * (os.geteuid() == 0):
