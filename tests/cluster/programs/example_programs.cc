@@ -20,13 +20,16 @@ using std::chrono::seconds;
 
 class ExamplePrograms : public testing::Test {
  protected:
-  ExamplePrograms() : cluster_(3, kThreeGroups), client_(cluster_.Connect(seconds(60))) {
-    SpreadKeys(&cluster_);
+  // The cases share a cluster. None depends on the keys of another, or leaves a store stopped.
+  static void SetUpTestSuite() {
+    cluster_ = std::make_unique<MiniCluster>(3, kThreeGroups);
+    SpreadKeys(cluster_.get());
   }
+  static void TearDownTestSuite() { cluster_.reset(); }
 
   pid_t Start(std::vector<std::string> words, const std::string& output = "output") {
     words[0] = absl::StrCat(getenv("KVD_EXAMPLES"), "/", words[0]);
-    words.insert(words.begin() + 1, cluster_.Addresses());
+    words.insert(words.begin() + 1, cluster_->Addresses());
     return Spawn(words, OutputOf(output));
   }
   std::string OutputOf(const std::string& name) { return directory_.path() + "/" + name; }
@@ -40,9 +43,9 @@ class ExamplePrograms : public testing::Test {
   // Each store once, whether it leads or not.
   void KillStores() {
     for (int store = 1; store <= 3; ++store) {
-      cluster_.Kill(store);
+      cluster_->Kill(store);
       std::this_thread::sleep_for(std::chrono::milliseconds(500));
-      EXPECT_TRUE(cluster_.Start(store));
+      EXPECT_TRUE(cluster_->Start(store));
     }
   }
   std::map<std::string, std::string> Rows(const std::string& prefix) {
@@ -56,8 +59,8 @@ class ExamplePrograms : public testing::Test {
     return rows;
   }
 
-  MiniCluster cluster_;
-  std::unique_ptr<Client> client_;
+  static inline std::unique_ptr<MiniCluster> cluster_;
+  std::unique_ptr<Client> client_ = cluster_->Connect(seconds(60));
   ScratchDirectory directory_;
 };
 
