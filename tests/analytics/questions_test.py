@@ -183,4 +183,4 @@ class Questions(unittest.TestCase):
         self.assertIn("the input is empty", self.cluster.ctl(
             "job", "run", "query", "--select", "sum(amount)", "--input", "prefix:empty/", code=2))
         endless = self.file("function map() while true do end end")
-        self.assertIn("endless loop", self.job("--map", f"lua:{endless}", "--attempts", 2, code=1))
+        self.assertIn("endless loop", self.job("--map", f"lua:{endless}", "--attempts", 1, code=1))

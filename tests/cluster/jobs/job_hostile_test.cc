@@ -59,7 +59,8 @@ TEST_F(HostileJobs, OpensAFile) {
 }
 
 TEST_F(HostileJobs, NeverEnds) {
-  EXPECT_THAT(Attack("while true do end"), Names("no response for 5 s (it was at line 3)"));
+  EXPECT_THAT(Attack("while true do end", {.attempts = 1}),
+              Names("no response for 5 s (it was at line 3)"));
 }
 
 TEST_F(HostileJobs, WantsTenGigabytes) {
