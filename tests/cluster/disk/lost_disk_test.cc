@@ -192,7 +192,10 @@ TEST_F(LostDisk, OneLostDiskAndOneDown) {
 TEST_F(LostDisk, RejoinMix) {
   std::vector<std::string> addresses;
   for (int n = 1; n <= 3; ++n) addresses.push_back(cluster_.Address(n));
-  RecordedLoad load(addresses, 4, 6);
+  RecordedLoad load({.addresses = addresses,
+                     .clients = 4,
+                     .keys = 6,
+                     .pause_max = std::chrono::milliseconds(20)});
   for (int n : {2, 3, 2}) {
     uint64_t old_store = See(cluster_, n).store;
     cluster_.Kill(n);

@@ -452,6 +452,7 @@ TEST_F(Recover, AWholeClusterComesBackByItself) {
   LoadOptions options{.addresses = addresses, .clients = 4, .keys = 12};
   // Its keys are spread over groups.
   options.mixed_batches = false;
+  options.pause_max = std::chrono::milliseconds(10);
   RecordedLoad load(options);
   for (int round = 0; round < 3; ++round) {
     uint64_t before = load.acknowledged();

@@ -36,7 +36,11 @@ class Watcher {
 
  private:
   void Watch() {
-    while (!stop_ && problem_.empty()) problem_ = Scan();
+    while (!stop_ && problem_.empty()) {
+      problem_ = Scan();
+      // Jobs run at idle priority, and would hardly advance beside scans without a pause.
+      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    }
     ended_ = true;
   }
   // What is wrong with what it saw.

@@ -91,6 +91,7 @@ class Prometheus : public testing::Test {
         (void)client_->Get(key);
         (void)client_->Increment(key, 1);  // which fails
         (void)client_->Scan({.start = key, .limit = 10})->Next();
+        std::this_thread::sleep_for(std::chrono::milliseconds(20));
       }
     });
     for (const char* key : {"key3", "key6"})
