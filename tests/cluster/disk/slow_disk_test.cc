@@ -216,6 +216,16 @@ class SlowDiskTest : public testing::Test {
     for (int n = 1; n <= cluster_.size(); ++n) sum += cluster_.Metric(n, metric);
     return sum;
   }
+  // Both counters come from one scrape, because a transfer of leadership raises both.
+  double UnplannedElections() {
+    double sum = 0;
+    for (int n = 1; n <= cluster_.size(); ++n) {
+      const std::string metrics = cluster_.Metrics(n);
+      sum += MetricIn(metrics, "kvd_raft_elections_won_total") -
+             MetricIn(metrics, "kvd_raft_transfers_received_total");
+    }
+    return sum;
+  }
 
   std::mt19937_64 random_{7};
   Rows rows_;  // what must be there
@@ -230,21 +240,18 @@ class SlowDiskTest : public testing::Test {
 
 TEST_F(SlowDiskTest, HoldsUpNoLoop) {
   // The scheduler may still be transferring the leadership of the new groups.
-  auto unplanned = [&] {
-    return Sum("kvd_raft_elections_won_total") - Sum("kvd_raft_transfers_received_total");
-  };
   ASSERT_TRUE(MiniCluster::Await(
       [&] {
         return cluster_.Kvctl({"-o", "json", "op", "list"}).output.find("operation_id") ==
                std::string::npos;
       },
       60));
-  double elections = unplanned();
+  double elections = UnplannedElections();
   ASSERT_NO_FATAL_FAILURE(ReadEveryWay());
   ASSERT_NO_FATAL_FAILURE(WriteByWhatIsThere());
   ASSERT_NO_FATAL_FAILURE(SendTwice());
   ASSERT_NO_FATAL_FAILURE(LetKeysEnd());
-  EXPECT_EQ(unplanned(), elections);
+  EXPECT_EQ(UnplannedElections(), elections);
   ASSERT_NO_FATAL_FAILURE(SplitAndMove());
   ASSERT_NO_FATAL_FAILURE(ReadEveryWay());
   ASSERT_NO_FATAL_FAILURE(Export());

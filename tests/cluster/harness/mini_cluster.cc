@@ -76,6 +76,12 @@ const v1::GroupStatus* DataGroupOf(const v1::StatusResponse& status) {
   return nullptr;
 }
 
+double MetricIn(const std::string& metrics, const std::string& name) {
+  std::string lines = "\n" + metrics;
+  size_t at = lines.find("\n" + name + " ");
+  return at == std::string::npos ? -1 : std::stod(lines.substr(at + name.size() + 2));
+}
+
 int FreePortPair() {
   // Each test process begins at its own place. Ports from 23000 on are those of tests that have
   // fixed ones, and of the kernel. All pairs begin with an even port, so that no two overlap.
@@ -251,9 +257,7 @@ std::string MiniCluster::Metrics(int n) const {
 }
 
 double MiniCluster::Metric(int n, const std::string& name) const {
-  std::string told = "\n" + Metrics(n);
-  size_t at = told.find("\n" + name + " ");
-  return at == std::string::npos ? -1 : std::stod(told.substr(at + name.size() + 2));
+  return MetricIn(Metrics(n), name);
 }
 
 int MiniCluster::Leader(int seconds) {

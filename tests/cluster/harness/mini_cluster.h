@@ -20,6 +20,9 @@ namespace kvd {
 // What a store says of its replica of the first data group; null if it has none.
 const v1::GroupStatus* DataGroupOf(const v1::StatusResponse& status);
 
+// The value of a metric in a store's response to Prometheus; -1 if it is absent.
+double MetricIn(const std::string& metrics, const std::string& name);
+
 // A port that nothing listens on now, with the next one free as well; kept from other tests'
 // processes as long as this one runs.
 int FreePortPair();
