@@ -21,7 +21,7 @@ finish() {
   wait "$process"
 }
 running() { kill -0 "${pid[$1]}" 2>/dev/null; }
-await() { until eval "$1"; do sleep 0.05; done; }
+await() { until eval "$1"; do sleep 0.2; done; }
 as() { KVD_TLS_DIR=$PWD/certs/user-$1 "${@:2}"; }
 kvctl() { command kvctl --timeout-ms 30000 "$@"; }
 

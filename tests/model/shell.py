@@ -47,7 +47,7 @@ def eventually(check, seconds=BOUND_S):
             if time.monotonic() > end:
                 raise
         time.sleep(pause)
-        pause = min(1.5 * pause, 0.25)  # many checks start a program
+        pause = min(2 * pause, 0.5)  # many checks start a program
 
 
 class Raw(str):

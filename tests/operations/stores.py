@@ -26,7 +26,7 @@ def until(condition, seconds=60, interval=None):
     while not (result := condition()):
         waited = time.monotonic() - began
         assert waited < seconds, f"not within {seconds} s"
-        time.sleep(min(0.05 + waited / 8, 0.5) if interval is None else interval)
+        time.sleep(min(0.1 + waited / 4, 0.5) if interval is None else interval)
     return result
 
 

@@ -247,7 +247,7 @@ bool MiniCluster::Await(const std::function<bool()>& condition, int seconds) {
     if (waited > std::chrono::seconds(seconds)) return false;
     // Many conditions start a program, so the pauses grow with the time that has passed.
     std::this_thread::sleep_for(
-        std::min<std::chrono::nanoseconds>(milliseconds(20) + waited / 8, milliseconds(300)));
+        std::min<std::chrono::nanoseconds>(milliseconds(20) + waited / 4, milliseconds(300)));
   }
   return true;
 }
