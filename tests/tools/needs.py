@@ -16,7 +16,7 @@ SECONDS_MIN = 10  # shorter tests get the defaults of tests/registration.cmake
 
 def quarters_of(is_unit: bool, share: float) -> int:
     """`share` is the CPU time over the duration, in a run beside other tests."""
-    return 4 if is_unit or share >= 0.7 else 2 if share >= 0.15 else 1
+    return 4 if is_unit or share >= 0.7 else 2 if share >= 0.2 else 1
 
 
 def main() -> None:

@@ -67,8 +67,9 @@ source_seed() {
 run_ctest() {
   local status=0 whole_output=100000000
   rm -f "$1/junit.xml"
-  # tests/needs.txt counts in quarters of a core. The fifth keeps a core busy while tests wait.
-  ctest --test-dir "$1" -j $(($(nproc) * 5)) --output-on-failure --no-tests=error --output-junit junit.xml \
+  # tests/needs.txt counts in quarters of a core. The surplus keeps a core busy while tests wait. With more, the
+  # processes displace each other from the processor's caches, and the run takes longer.
+  ctest --test-dir "$1" -j $(($(nproc) * 6)) --output-on-failure --no-tests=error --output-junit junit.xml \
     --test-output-size-passed $whole_output --test-output-size-failed $whole_output "${@:2}" || status=$?
   # Options such as -N run no test.
   [ ! -e "$1/junit.xml" ] || python3 -B tests/tools/report.py "$1" || status=1
