@@ -46,7 +46,6 @@ void RunSeed(uint64_t seed, uint64_t seconds, bool verbose, bool bulk, bool back
   options.outputs = !bulk && seed % 4 == 0;
   options.jobs = !bulk && seed % 4 == 2;
   options.bulk = bulk || seed % 4 == 1;
-  options.all_empty_ranges = seed % 5 < 3;
   if (bulk) options.clients = 0;
   options.duration = std::chrono::seconds(seconds);
   kvd::sim::World world(options);

@@ -37,14 +37,11 @@ TEST(World, RunsWithoutFaults) {
   }
 }
 
-// Most seeds of world_soak also have this option.
+// In two seeds of three, also of world_soak, scans remember every range without a live key.
 TEST(World, EmptyRangesChangeNoScan) {
   WorldReport all;
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
-    World world({.seed = seed,
-                 .faults = seed % 3 != 0,
-                 .outputs = seed % 2 == 0,
-                 .all_empty_ranges = true});
+  for (uint64_t seed : {2, 3, 5, 6}) {
+    World world({.seed = seed, .faults = seed % 3 != 0, .outputs = seed % 2 == 0});
     all += world.Run();
   }
   EXPECT_GT(all.scans, 0u);

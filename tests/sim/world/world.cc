@@ -235,7 +235,6 @@ void World::Recover() {
 }
 
 WorldReport World::Run(ExtraWork* extra) {
-  if (options_.all_empty_ranges) KeepAllEmptyRanges();
   StartClients(options_.clients);
   MaybeGrow();
   if (extra != nullptr) extra->SetUp();

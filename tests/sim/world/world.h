@@ -41,8 +41,6 @@ struct WorldOptions {
   bool bulk = false;       // clients make bulk changes
   // Stores have several loops. They start at the version before batched entries, and are upgraded.
   bool upgrade = false;
-  // Scans remember every range without a live key, however few dead versions it has.
-  bool all_empty_ranges = false;
   uint32_t cores = 4;  // of each store; the cluster has a data group for every four
   // Of another cluster that runs in the same time; null: the world has its own. It outlives the
   // world.
@@ -225,8 +223,6 @@ class World {
   void Spread();
   shardctrler::Command DrainOrBack();
   void ScheduleScan();
-  // Repeats, because a restarted store has new replicas.
-  void KeepAllEmptyRanges();
   // Clients of what only newer clusters can do, once all stores know that the cluster can.
   void StartNewerClients();
   void StartEndingKeys();

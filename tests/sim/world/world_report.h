@@ -45,7 +45,7 @@ struct WorldReport {
   uint64_t replica_changes = 0;
   uint64_t drained = 0;
   uint64_t scans = 0;
-  uint64_t empty_ranges = 0;  // the most that one replica of a run has remembered
+  uint64_t empty_ranges = 0;  // that a store remembered when a scan began
   uint64_t multi_gets = 0;
   uint64_t reads_after_writes = 0;  // scans and multi-gets that had to see a certain write
   uint64_t keys_ended = 0;          // as their time to live was over

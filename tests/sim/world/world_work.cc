@@ -111,29 +111,18 @@ Command World::DrainOrBack() {
 namespace {
 
 // However few dead keys make them: clients of a simulated cluster leave too few.
-void RememberEmptyRanges(const NodeProcess& process) {
+void RememberEmptyRanges(const NodeProcess& process, WorldReport* report) {
   for (const auto& [id, local] : process.node->groups().all()) {
     storage::EmptyRanges* empty = local.group->empty_ranges();
-    if (empty != nullptr) empty->SetWorth(1);
+    if (empty == nullptr) continue;
+    empty->SetWorth(1);
+    report->empty_ranges += empty->size();
   }
 }
 
 }  // namespace
 
 // A scan at whichever store; what it gives is compared with what was written.
-void World::KeepAllEmptyRanges() {
-  for (auto& [id, store] : stores_) {
-    if (!store->running()) continue;
-    for (const auto& [group, local] : store->node().groups().all()) {
-      storage::EmptyRanges* empty = local.group->empty_ranges();
-      if (empty == nullptr) continue;
-      empty->SetWorth(1);
-      report_.empty_ranges = std::max<uint64_t>(report_.empty_ranges, empty->size());
-    }
-  }
-  scheduler_.After(milliseconds(20), [this] { KeepAllEmptyRanges(); });
-}
-
 void World::ScheduleScan() {
   scheduler_.After(milliseconds(operation_random_.Between(100, 1500)), [this] {
     if (!working_ || clients_.empty()) return;
@@ -226,7 +215,7 @@ void World::Scan(NodeStore& store, const v1::ScanRequest& request) {
   scan->past = request.read().timestamp() != 0;
   scan->began = scheduler_.now();
   process.loop->Post([this, scan, request, &process] {
-    if (options_.seed % 3 == 0) RememberEmptyRanges(process);
+    if (options_.seed % 3 != 1) RememberEmptyRanges(process, &report_);
     process.scans.push_back(std::make_shared<service::ScanReader>(
         process.loop.get(), &process.node->dispatcher(), request));
     ReadOn(process.scans.back().get(), scan);
