@@ -156,8 +156,6 @@ class Core {
   void OnApplied(Index index);
   // A client was served without an event here: the group is in use, see BeatInterval.
   void NoteUse(MonotonicTime now);
-  // Whether it leads, and was asked for something at that moment or later.
-  bool LeadsInUseSince(MonotonicTime then) const { return IsLeader() && last_use_ >= then; }
   // The log up to `index` is no longer needed here. Requires: index <= applied and stable.
   // `retained` comes from Log::Describe, and replaces the entries that were retained before.
   void Compact(Index index, RetainedLog retained = {});

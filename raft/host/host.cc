@@ -95,7 +95,7 @@ void Host::RunTurn() {
   KVD_FAULT_POINT(kBeforeMessages);
   context_.FlushMessages();
   KVD_FAULT_POINT(kAfterMessages);
-  writer_.SubmitTurn(std::move(writes), std::move(flight));
+  writer_.Submit(std::move(writes), std::move(flight));
   KVD_FAULT_POINT(kAfterSubmit);
   for (Replica* replica : replicas) {
     replica->FinishTurn();

@@ -1,45 +1,19 @@
 #include "raft/host/log_writer.h"
 
-#include <algorithm>
-
 #include "proto/foundation/base/fault_point.h"
 #include "raft/host/replica.h"
 
 namespace kvd::raft {
-
-namespace {
-// A group that was not asked for anything for so long is not expected to be soon.
-constexpr auto kInUse = milliseconds(100);
-}  // namespace
 
 void LogWriter::Write(LogWrite write, Task then) {
   InFlightWrite flight;
   if (then) flight.then.push_back(std::move(then));
   std::vector<LogWrite> writes;
   writes.push_back(std::move(write));
-  SubmitWrite(std::move(writes), std::move(flight));
+  Submit(std::move(writes), std::move(flight));
 }
 
-// A follower can't go on before its write is on disk, and nobody waits for its loop: no thread is
-// woken for it. The loop of a leader that is asked for something is never held up by the disk.
-void LogWriter::SubmitTurn(std::vector<LogWrite> writes, InFlightWrite flight) {
-  flight.submitted_at = host_.loop->Now();
-  bool here = !writes.empty() && writes_in_flight_.empty() && !LeadsInUse() &&
-              host_.log_store->TryWriteNow(writes);
-  if (!here) return SubmitWrite(std::move(writes), std::move(flight));
-  ++host_.counters.log_writes;
-  writes_in_flight_.push_back(std::move(flight));
-  OnWritten();
-}
-
-bool LogWriter::LeadsInUse() const {
-  auto then = host_.loop->Now() - kInUse;
-  return std::any_of(replicas_.all.begin(), replicas_.all.end(), [then](const auto& item) {
-    return item.second->core().LeadsInUseSince(then);
-  });
-}
-
-void LogWriter::SubmitWrite(std::vector<LogWrite> writes, InFlightWrite flight) {
+void LogWriter::Submit(std::vector<LogWrite> writes, InFlightWrite flight) {
   if (writes.empty()) {
     if (writes_in_flight_.empty()) return SendMessages(flight);
     // Nothing new to write, but what the messages promise may still be on its way to the disk.
@@ -60,10 +34,8 @@ void LogWriter::OnWritten() {
   KVD_FAULT_POINT(kWritten);
   InFlightWrite flight = std::move(writes_in_flight_.front());
   writes_in_flight_.pop_front();
-  if (flight.submitted_at != kLongAgo) {
-    ++host_.counters.log_syncs;
-    host_.counters.log_sync_time += host_.loop->Now() - flight.submitted_at;
-  }
+  ++host_.counters.log_syncs;
+  host_.counters.log_sync_time += host_.loop->Now() - flight.submitted_at;
   SendMessages(flight);
   KVD_FAULT_POINT(kAfterWrittenMessages);
   for (auto [id, term] : flight.terms) {

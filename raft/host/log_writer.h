@@ -29,14 +29,12 @@ class LogWriter {
  public:
   LogWriter(HostContext* host, const ReplicaTable* replicas) : host_(*host), replicas_(*replicas) {}
 
-  // Writes the output of a turn, which may be empty. May complete before it returns.
-  void SubmitTurn(std::vector<LogWrite> writes, InFlightWrite flight);
+  // Writes the output of a turn, which may be empty.
+  void Submit(std::vector<LogWrite> writes, InFlightWrite flight);
   // Writes outside of a turn. Calls `then`, if given, once the write is durable.
   void Write(LogWrite write, Task then = nullptr);
 
  private:
-  bool LeadsInUse() const;
-  void SubmitWrite(std::vector<LogWrite> writes, InFlightWrite flight);
   void OnWritten();
   void SendMessages(InFlightWrite& flight);
 

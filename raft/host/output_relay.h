@@ -24,8 +24,6 @@ class OutputRelay : public Transport, public LogStore {
 
   absl::StatusOr<std::vector<GroupLog>> Load() override { return log_store_->Load(); }
   void Write(Loop* loop, std::vector<LogWrite> writes, Task done) override;
-  // The calling thread may have the work of other loops to do, so it never waits for a sync.
-  bool TryWriteNow(const std::vector<LogWrite>& /*writes*/) override { return false; }
   std::vector<EntryPtr> Read(GroupId group, Index from, Index end,
                              size_t bytes_max) const override {
     return log_store_->Read(group, from, end, bytes_max);

@@ -60,12 +60,6 @@ class LogStore {
   // what is on the disk.
   virtual void Write(Loop* loop, std::vector<LogWrite> writes, Task done) = 0;
 
-  // For a loop that has nothing to do before this is on disk: writes atomically and syncs before it
-  // returns, which saves two wake-ups. False, and nothing is written, if the loop could have to
-  // wait for more than one sync: another write is under way, the disk is slow now, or this is much
-  // to write. Thread-safe.
-  virtual bool TryWriteNow(const std::vector<LogWrite>& writes) = 0;
-
   // Entries whose write is completed, as LogReader gives them; waits for the disk, unless it is
   // called within an attempt (proto/foundation/runtime/attempt.h). Thread-safe.
   virtual std::vector<EntryPtr> Read(GroupId group, Index from, Index end,

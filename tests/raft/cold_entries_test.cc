@@ -19,7 +19,6 @@ class ColdStore : public LogStore {
  public:
   absl::StatusOr<std::vector<GroupLog>> Load() override { return std::vector<GroupLog>(); }
   void Write(Loop*, std::vector<LogWrite>, Task) override {}
-  bool TryWriteNow(const std::vector<LogWrite>&) override { return false; }
   std::vector<EntryPtr> Read(GroupId, Index from, Index, size_t) const override {
     uint64_t offset = from.value() << 30;
     Attempt* attempt = Attempt::Current();

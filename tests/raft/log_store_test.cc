@@ -1,9 +1,6 @@
 // The RocksDB log store: what is written is there after a restart, in the form it was left in.
 #include <rocksdb/db.h>
 
-#include <future>
-#include <thread>
-
 #include "proto/foundation/runtime/attempt.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "tests/raft/log_store_fixture.h"
@@ -34,7 +31,7 @@ std::vector<LogWrite> OneEntry(EntryPtr entry, Term previous) {
 
 TEST_F(LogStoreTest, WrittenNowIsDurableOnReturn) {
   Create();
-  ASSERT_TRUE(store_->TryWriteNow(OneEntry(Make(1, 1, "now"), Term())));
+  store_->WriteNow(OneEntry(Make(1, 1, "now"), Term()));
   auto read = store_->Read(kGroup, Index(1), Index(2), 0);
   ASSERT_EQ(read.size(), 1u);
   EXPECT_EQ(read[0]->term, Term(1));
@@ -42,45 +39,6 @@ TEST_F(LogStoreTest, WrittenNowIsDurableOnReturn) {
   Reopen();
   ASSERT_EQ(logs_[0].entries.size(), 1u);
   EXPECT_EQ(logs_[0].entries[0]->data, "now");
-}
-
-TEST_F(LogStoreTest, NothingIsWrittenNowBeforeWhatWaits) {
-  Create();
-  std::promise<void> held;
-  std::promise<void> written;
-  std::shared_future<void> go_on = held.get_future().share();
-  // The completion runs on the thread that writes: meanwhile the next write waits.
-  store_->Write(&loop_, OneEntry(Make(1, 1), Term()), [go_on] { go_on.wait(); });
-  auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-  while (store_->stats().syncs < 2 && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::yield();
-  store_->Write(&loop_, OneEntry(Make(2, 1), Term(1)), [&] { written.set_value(); });
-  EXPECT_FALSE(store_->TryWriteNow(OneEntry(Make(3, 1), Term(1))));
-  held.set_value();
-  ASSERT_EQ(written.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
-  EXPECT_TRUE(store_->TryWriteNow(OneEntry(Make(3, 1), Term(1))));
-  Reopen();
-  EXPECT_EQ(logs_[0].entries.size(), 3u);
-}
-
-TEST_F(LogStoreTest, NothingIsWrittenNowThatTakesLong) {
-  Create();
-  EXPECT_FALSE(store_->TryWriteNow(OneEntry(Make(1, 1, std::string(1 << 20, 'x')), Term())));
-  // Nor while buffers wait to be flushed: the write would.
-  ASSERT_TRUE(store_->db()->PauseBackgroundWork().ok());
-  std::string value(200'000, 'x');
-  uint64_t written = 0;
-  for (; written * value.size() <= 2 * kLogBufferBytes; ++written)
-    Append({Make(written + 1, 1, value)});
-  EXPECT_FALSE(store_->TryWriteNow(OneEntry(Make(written + 1, 1, value), Term(1))));
-  ASSERT_TRUE(store_->db()->ContinueBackgroundWork().ok());
-  auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-  bool again = false;
-  while (!again && std::chrono::steady_clock::now() < deadline)
-    again = store_->TryWriteNow(OneEntry(Make(written + 1, 1, value), Term(1)));
-  EXPECT_TRUE(again);
-  Reopen();
-  EXPECT_EQ(logs_[0].entries.size(), written + 1);
 }
 
 TEST_F(LogStoreTest, ConflictingSuffixIsReplaced) {

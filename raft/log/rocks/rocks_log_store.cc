@@ -18,12 +18,6 @@
 namespace kvd::raft {
 namespace {
 
-// A sync that takes longer is not waited for on a loop: heartbeats must go on. After one that did,
-// the disk counts as slow for a while.
-constexpr double kWaitSecondsMax = 0.02;
-constexpr size_t kWaitBytesMax = 256 << 10;
-constexpr std::chrono::seconds kSlowFor(1);
-
 std::string_view V(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
 
 std::vector<const LogWrite*> Parts(const std::vector<LogWrite>& writes) {
@@ -88,38 +82,14 @@ void RocksLogStore::Write(Loop* loop, std::vector<LogWrite> writes, Task done) {
   if (was_empty) wake_.NotifyOne();
 }
 
-bool RocksLogStore::TryWriteNow(const std::vector<LogWrite>& writes) {
-  if (BatchBytes(Parts(writes)) > kWaitBytesMax) return false;
-  {
-    MutexLock lock(&mutex_);
-    if (writing_ || !pending_.empty() || std::chrono::steady_clock::now() < slow_until_ ||
-        load_->TooManyFullBuffers(db_.get()))
-      return false;
-    writing_ = true;
-  }
-  WriteHere(writes);
-  return true;
-}
-
 void RocksLogStore::WriteNow(const std::vector<LogWrite>& writes) {
   {
     MutexLock lock(&mutex_);
     KVD_CHECK(!writing_ && pending_.empty());
     writing_ = true;
   }
-  WriteHere(writes);
-}
-
-void RocksLogStore::WriteHere(const std::vector<LogWrite>& writes) {
-  double took = WriteAndSync(Parts(writes));
-  bool others_wait;
-  {
-    MutexLock lock(&mutex_);
-    writing_ = false;
-    if (took > kWaitSecondsMax) slow_until_ = std::chrono::steady_clock::now() + kSlowFor;
-    others_wait = !pending_.empty();
-  }
-  if (others_wait) wake_.NotifyOne();
+  WriteAndSync(Parts(writes));
+  wake_.NotifyOne();  // Another write may have arrived meanwhile.
 }
 
 void RocksLogStore::WriterThread() {
@@ -138,10 +108,6 @@ void RocksLogStore::WriterThread() {
       for (const LogWrite& write : pending.writes) parts.push_back(&write);
     }
     WriteAndSync(parts);
-    {
-      MutexLock lock(&mutex_);
-      writing_ = false;
-    }
     std::map<Loop*, std::deque<Task>> done;
     for (Pending& pending : batch) done[pending.loop].push_back(std::move(pending.done));
     for (auto& [loop, tasks] : done) {
@@ -214,7 +180,7 @@ void RocksLogStore::AddEntries(rocksdb::WriteBatch& batch, const LogWrite& w, Gr
   stored.last_term = previous;
 }
 
-double RocksLogStore::WriteAndSync(const std::vector<const LogWrite*>& writes) {
+void RocksLogStore::WriteAndSync(const std::vector<const LogWrite*>& writes) {
   rocksdb::WriteBatch batch(BatchBytes(writes));
   for (const LogWrite* write : writes) AddTo(batch, *write);
   rocksdb::WriteOptions options;
@@ -239,7 +205,7 @@ double RocksLogStore::WriteAndSync(const std::vector<const LogWrite*>& writes) {
   auto bound = std::lower_bound(kSyncSecondsBounds.begin(), kSyncSecondsBounds.end(), took);
   ++stats_.sync_classes[static_cast<size_t>(bound - kSyncSecondsBounds.begin())];
   stats_.bytes += bytes;
-  return took;
+  writing_ = false;
 }
 
 std::vector<EntryPtr> RocksLogStore::Read(GroupId group, Index from, Index end,

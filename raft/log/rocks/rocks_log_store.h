@@ -93,7 +93,6 @@ class RocksLogStore : public LogStore {
   // What Load will give; empty after it.
   const std::vector<GroupLog>& loaded() const { return loaded_; }
   void Write(Loop* loop, std::vector<LogWrite> writes, Task done) override;
-  bool TryWriteNow(const std::vector<LogWrite>& writes) override;
   std::vector<EntryPtr> Read(GroupId group, Index from, Index end, size_t bytes_max) const override;
 
   // Writes and syncs before it returns. Requires: no other write is under way.
@@ -142,10 +141,8 @@ class RocksLogStore : public LogStore {
 
   RocksLogStore(OpenedLog opened, std::function<void(const std::string&)> on_fatal);
   void WriterThread();
-  // Requires: the caller has set writing_; it is cleared.
-  void WriteHere(const std::vector<LogWrite>& writes);
-  // Requires: the caller has set writing_. Returns the seconds that it took.
-  double WriteAndSync(const std::vector<const LogWrite*>& writes);
+  // Requires: the caller has set writing_. Clears it.
+  void WriteAndSync(const std::vector<const LogWrite*>& writes);
   void AddTo(rocksdb::WriteBatch& batch, const LogWrite& write);
   void AddTruncation(rocksdb::WriteBatch& batch, const LogWrite& write);
   void AddEntries(rocksdb::WriteBatch& batch, const LogWrite& write, GroupRecord& stored);
@@ -169,7 +166,6 @@ class RocksLogStore : public LogStore {
   ConditionVariable wake_;
   std::deque<Pending> pending_ ABSL_GUARDED_BY(mutex_);
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;  // a thread writes and syncs
-  std::chrono::steady_clock::time_point slow_until_ ABSL_GUARDED_BY(mutex_){};
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   LogStoreStats stats_ ABSL_GUARDED_BY(mutex_);
   std::map<GroupId, Deleted> durably_deleted_ ABSL_GUARDED_BY(mutex_);

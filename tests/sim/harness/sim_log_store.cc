@@ -80,15 +80,6 @@ void SimLogStore::Write(Loop* loop, std::vector<raft::LogWrite> writes, Task don
   if (pending_.size() == 1) Start();
 }
 
-// Takes no time, since time stands still during an event.
-bool SimLogStore::TryWriteNow(const std::vector<raft::LogWrite>& writes) {
-  if (!pending_.empty() || !loop_->random().Chance(0.5)) return false;
-  if (faults_.bytes_per_second != 0) return false;
-  if (faults_.sync_min > DiskFaults().sync_max) return false;  // a slow disk is never that quick
-  for (const raft::LogWrite& write : writes) disk_->Apply(write);
-  return true;
-}
-
 void SimLogStore::Start() {
   OutsideOfLoops disk;
   auto& random = loop_->random();
