@@ -146,6 +146,8 @@ class Host : public TransportHandler, public HostEvents, private ReplicaOwner {
   void SetRoundInterval(Duration interval);
   // Proposals that wait to be applied.
   size_t pending_proposals(GroupId group) const;
+  // The age of the oldest log write that is not yet durable; zero if there is none.
+  Duration SyncWait() const { return writer_.SyncWait(); }
   const HostCounters& counters() const { return context_.counters; }
 
   void OnMessages(std::vector<GroupMessage> messages) override;

@@ -82,6 +82,7 @@ class HostSet : public TransportHandler {
   uint64_t UnappliedBytes() const;
   void NoteStateDamaged();
   std::map<StoreId, Duration> RoundTrips() const;
+  Duration SyncWait() const;
   HostCounters counters() const;
   // Called as Host's hooks are, on the loop of each.
   void set_after_turn(const std::function<void()>& after_turn);

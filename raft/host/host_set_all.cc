@@ -98,6 +98,12 @@ std::map<StoreId, Duration> HostSet::RoundTrips() const {
   return all;
 }
 
+Duration HostSet::SyncWait() const {
+  Duration longest{};
+  for (const Place& place : places_) longest = std::max(longest, place.host->SyncWait());
+  return longest;
+}
+
 HostCounters HostSet::counters() const {
   HostCounters all;
   for (const Place& place : places_) all += place.host->counters();

@@ -30,6 +30,11 @@ void LogWriter::Submit(std::vector<LogWrite> writes, InFlightWrite flight) {
                          });
 }
 
+Duration LogWriter::SyncWait() const {
+  if (writes_in_flight_.empty()) return Duration::zero();
+  return host_.loop->Now() - writes_in_flight_.front().submitted_at;
+}
+
 void LogWriter::OnWritten() {
   KVD_FAULT_POINT(kWritten);
   InFlightWrite flight = std::move(writes_in_flight_.front());

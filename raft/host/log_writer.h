@@ -33,6 +33,8 @@ class LogWriter {
   void Submit(std::vector<LogWrite> writes, InFlightWrite flight);
   // Writes outside of a turn. Calls `then`, if given, once the write is durable.
   void Write(LogWrite write, Task then = nullptr);
+  // The age of the oldest write that is not yet durable; zero if there is none.
+  Duration SyncWait() const;
 
  private:
   void OnWritten();

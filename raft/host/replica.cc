@@ -79,6 +79,7 @@ void Replica::Tick(MonotonicTime now, bool truncate, Duration elapsed) {
   incoming_.DropIfAbandoned(now);
   truncator_.Tick(truncate);
   if (core().NeedsRepair()) ReportDamage();
+  HandOverIfDiskIsPaused(now);
   // An idle group costs no turn.
   if (core().HasOutput() || RoleChanged() || catch_up_.has_replays()) state_.Schedule();
 }
@@ -88,6 +89,15 @@ void Replica::ReportDamage() {
   if (!index || damage_reported_) return;
   damage_reported_ = true;
   if (host_.events.on_unrepairable) host_.events.on_unrepairable(state_.id, *index);
+}
+
+// A leader applies only entries that are on its own disk. If they are committed nevertheless, the
+// disks of a majority work, and another replica can lead. A pause of all disks commits nothing.
+void Replica::HandOverIfDiskIsPaused(MonotonicTime now) {
+  Index stable = core().log().stable();
+  bool advanced = std::exchange(stable_index_, stable) != stable;
+  if (advanced || !core().IsLeader() || core().commit_index() <= stable) disk_advanced_at_ = now;
+  if (now >= disk_advanced_at_ + host_.options.core.election_timeout_min) (void)HandOver();
 }
 
 void Replica::OnMessage(const Message& m) {

@@ -68,6 +68,7 @@ class Replica {
   void OnRoleChange();
   void AnnounceLeader();
   void ReportDamage();
+  void HandOverIfDiskIsPaused(MonotonicTime now);
 
   HostContext& host_;
   ReplicaState state_;
@@ -89,6 +90,9 @@ class Replica {
   ReplicaId announced_leader_;  // by StateMachine::OnLeaderKnown; 0 while the leadership changes
   const Index log_end_at_start_;
   bool damage_reported_ = false;
+  // The last tick at which the local disk advanced or had all committed entries, and its index.
+  MonotonicTime disk_advanced_at_ = kLongAgo;
+  Index stable_index_;
   // Log entries that became durable during an installation, which the core does not know of yet.
   std::vector<std::pair<Index, Term>> persisted_;
 };

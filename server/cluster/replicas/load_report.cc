@@ -179,6 +179,11 @@ void LoadReport::Fill(const DiskSpace& disk, wire::ReportRequest* report) {
   if (syncs > 0)
     load->set_sync_us(Micros((counters.log_sync_time - sync_time_) / static_cast<int64_t>(syncs)));
   load->set_syncs(syncs);
+  // A paused disk completes no sync. The store must count as slow, or it would get leaders back.
+  if (syncs == 0 && host_->SyncWait() >= std::chrono::seconds(1)) {
+    load->set_sync_us(Micros(host_->SyncWait()));
+    load->set_syncs(1);
+  }
   syncs_ = counters.log_syncs;
   sync_time_ = counters.log_sync_time;
   for (const auto& [store, took] : host_->RoundTrips()) {

@@ -135,6 +135,7 @@ class NodeStore {
   uint64_t nonce() const { return options_.node.nonce; }
   const LogDisk& log_disk() const { return log_disk_; }
   void SlowDisk(Duration each_sync) { log_disk_.slowed = each_sync; }
+  void PauseDisk(bool paused) { log_disk_.paused = paused; }
   SimDisk& disk() { return disk_; }
   SimJobDisk& job_disk() { return job_disk_; }
   NodeProcess& process() { return *process_; }

@@ -92,14 +92,21 @@ void SimLogStore::Start() {
     for (const raft::EntryPtr& entry : write.entries)
       took += TimeToTransfer(entry->Bytes(), faults_.bytes_per_second);
   }
-  timer_ = loop_->After(took, [this] {
-    Pending done = std::move(pending_.front());
-    pending_.pop_front();
-    for (const raft::LogWrite& write : done.writes) disk_->Apply(write);
-    auto finished = std::move(timer_);  // it is running
-    if (!pending_.empty()) Start();
-    done.loop == loop_ ? done.done() : done.loop->Post(std::move(done.done));
-  });
+  timer_ = loop_->After(took, [this] { Complete(); });
+}
+
+void SimLogStore::Complete() {
+  auto finished = std::move(timer_);  // it is running
+  if (disk_->paused) {
+    OutsideOfLoops disk;
+    timer_ = loop_->After(milliseconds(10), [this] { Complete(); });
+    return;
+  }
+  Pending done = std::move(pending_.front());
+  pending_.pop_front();
+  for (const raft::LogWrite& write : done.writes) disk_->Apply(write);
+  if (!pending_.empty()) Start();
+  done.loop == loop_ ? done.done() : done.loop->Post(std::move(done.done));
 }
 
 bool SimLogStore::IsThere(GroupId group, Index index) const {

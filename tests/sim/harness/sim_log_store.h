@@ -33,8 +33,9 @@ struct LogDisk {
     const raft::EntryPtr* Find(Index index) const;
   };
   std::map<GroupId, Group> groups;
-  Duration slowed{};   // each sync takes so much longer
-  uint64_t count = 0;  // of writes that reached it, ever
+  Duration slowed{};    // each sync takes so much longer
+  bool paused = false;  // no sync completes
+  uint64_t count = 0;   // of writes that reached it, ever
 
   void Apply(const raft::LogWrite& write);
 };
@@ -61,6 +62,7 @@ class SimLogStore : public raft::LogStore {
   };
   class ColdLog;
   void Start();
+  void Complete();
   // Whether the entry is in memory, or this attempt has had it fetched.
   bool IsThere(GroupId group, Index index) const;
 

@@ -48,5 +48,72 @@ TEST(SlowDisk, AGetThatWaitedIsAnsweredByWhoHasTheKeyThen) {
   }
 }
 
+class DiskPause : public testing::TestWithParam<uint64_t> {
+ protected:
+  static constexpr GroupId kData{2};
+
+  DiskPause() : world_(Layout{.seed = GetParam(), .groups = {{1, 2, 3}}, .cuts = {}}) {
+    world_.Elapse(std::chrono::seconds(5));
+    EXPECT_TRUE(world_.asker().Put("k", "before").ok());
+    leader_ = Host(1).LeaderStore(kData).value();
+    term_ = Host(leader_).core(kData).term();
+  }
+
+  raft::HostSet& Host(uint64_t store) { return *world_.store(store).process().host; }
+
+  // Twenty times, pauses the disks for two seconds during a put.
+  void PauseRepeatedly(const std::vector<uint64_t>& stores) {
+    for (int i = 0; i < 20; ++i) {
+      for (uint64_t id : stores) world_.store(id).PauseDisk(true);
+      world_.scheduler().After(std::chrono::seconds(2), [this, stores] {
+        for (uint64_t id : stores) world_.store(id).PauseDisk(false);
+      });
+      EXPECT_EQ(world_.asker().Put("k", std::to_string(i)), absl::OkStatus());
+      world_.Elapse(milliseconds(2500));
+    }
+  }
+
+  uint64_t UnplannedElections() {
+    uint64_t elections = 0;
+    for (uint64_t id : {1, 2, 3})
+      elections += Host(id).counters().elections_won - Host(id).counters().transfers_received;
+    return elections;
+  }
+
+  ScenarioWorld world_;
+  uint64_t leader_ = 0;
+  Term term_;
+};
+
+TEST_P(DiskPause, OfAllStoresCausesNoElection) {
+  PauseRepeatedly({1, 2, 3});
+  EXPECT_EQ(Host(leader_).core(kData).term(), term_);
+  world_.Finish();
+}
+
+TEST_P(DiskPause, OfAFollowerCausesNoElection) {
+  PauseRepeatedly({leader_ % 3 + 1});
+  EXPECT_EQ(Host(leader_).core(kData).term(), term_);
+  world_.Finish();
+}
+
+TEST_P(DiskPause, OfTheLeaderEndsInAHandover) {
+  uint64_t elections = UnplannedElections();
+  world_.store(leader_).PauseDisk(true);
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_EQ(world_.asker().Put("k", std::to_string(i), std::chrono::seconds(2)),
+              absl::OkStatus());
+    EXPECT_EQ(world_.asker().Get("k", std::chrono::seconds(2)).value_or(""), std::to_string(i));
+    world_.Elapse(milliseconds(500));
+  }
+  EXPECT_FALSE(Host(leader_).core(kData).IsLeader());
+  EXPECT_EQ(UnplannedElections(), elections);
+  EXPECT_TRUE(world_.Leader()->node().controller()->load().IsSlow(StoreId(leader_)));
+  world_.store(leader_).PauseDisk(false);
+  world_.Finish();
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, DiskPause, testing::Range<uint64_t>(1, 4));
+
 }  // namespace
 }  // namespace kvd::sim
