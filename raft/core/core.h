@@ -96,6 +96,20 @@ struct MembershipChange {
   std::vector<ReplicaId> remove;
 };
 
+// Why a replica started an election.
+struct ElectionCause {
+  enum class Kind : uint8_t {
+    kNoLeader,           // it has heard no leader since its start
+    kHandover,           // the leader requested the election
+    kLeaderUnreachable,  // a connection to the leader was refused
+    kLeaderSilent,       // the election timeout passed without a message of the leader
+    kSteppedDown,        // it led before, stepped down, and has heard no successor
+    kRecovery,           // an operator recovered the group from this replica
+  };
+  Kind kind = Kind::kNoLeader;
+  Duration without_leader{};  // since it last heard a leader, led, or started
+};
+
 class Core {
  public:
   // `reader` outlives the core. Two cores built alike and fed alike behave alike.
@@ -225,6 +239,8 @@ class Core {
   std::optional<Index> Unrepairable() const;
   bool transferring() const { return static_cast<bool>(transfer_target_); }
   const std::map<ReplicaId, Progress>& progress() const { return progress_; }
+  // Of the latest election that this replica started.
+  const ElectionCause& election_cause() const { return election_cause_; }
   uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
   // The size of the entry that commands may still join; 0 if there is none.
   size_t open_entry_bytes() const { return open_entry_.size(); }
@@ -284,6 +300,7 @@ class Core {
 
   // core_election.cc
   void StartElection(bool pre_vote, bool transfer);
+  ElectionCause CauseOfElection(bool transfer) const;
   void HandleVoteRequest(const Message& m);
   void HandleVoteReply(const Message& m);
   void HandleTimeoutNow(const Message& m);
@@ -435,6 +452,7 @@ class Core {
 
   // Candidate: +1 granted, -1 refused.
   std::map<ReplicaId, int> votes_;
+  ElectionCause election_cause_;
 
   // Leader.
   std::map<ReplicaId, Progress> progress_;  // without itself

@@ -75,6 +75,8 @@ absl::StatusOr<Index> Core::StandAlone(MonotonicTime now, Index last_index, Term
   BecomeFollower(term() + kTermsSkipped, ReplicaId());
   hard_state_.vote = id_;
   role_ = Role::kCandidate;
+  election_cause_ = CauseOfElection(/*transfer=*/false);
+  election_cause_.kind = ElectionCause::Kind::kRecovery;
   BecomeLeader(EntryType::kConfiguration, alone.Encode());
   AdoptConfiguration(log_.last_index(), std::move(alone));
   heard_.clear();

@@ -1,4 +1,6 @@
 // Elections: pre-vote, vote, transfer, check-quorum (thesis, 3.4, 9.6, 3.10, 6.2).
+#include <algorithm>
+
 #include "proto/foundation/base/check.h"
 #include "raft/core/core.h"
 
@@ -16,6 +18,21 @@ bool Core::MayCampaign() const {
          configurations_[known - 2].configuration.IsVoter(id_);
 }
 
+ElectionCause Core::CauseOfElection(bool transfer) const {
+  using Kind = ElectionCause::Kind;
+  Kind kind = Kind::kNoLeader;
+  if (transfer) {
+    kind = Kind::kHandover;
+  } else if (early_election_) {
+    kind = Kind::kLeaderUnreachable;
+  } else if (led_since_ > leader_contact_) {
+    kind = Kind::kSteppedDown;
+  } else if (leader_contact_ != kLongAgo) {
+    kind = Kind::kLeaderSilent;
+  }
+  return {kind, now_ - std::max({started_at_, led_since_, leader_contact_})};
+}
+
 void Core::StartElection(bool pre_vote, bool transfer) {
   KVD_CHECK(role_ != Role::kLeader);
   leader_ = ReplicaId();
@@ -25,6 +42,7 @@ void Core::StartElection(bool pre_vote, bool transfer) {
   role_ = pre_vote ? Role::kPreCandidate : Role::kCandidate;
   Term asked = term() + 1;
   if (!pre_vote) {
+    election_cause_ = CauseOfElection(transfer);
     hard_state_.term = asked;
     hard_state_.vote = id_;
   }

@@ -107,7 +107,6 @@ void Replica::OnMessage(const Message& m) {
   permits_.OnMessage(m);
   truncator_.OnMessage(m);
   catch_up_.OnMessage(m);
-  if (m.type == MessageType::kTimeoutNow) transfer_term_ = m.term + 1;
   state_.Schedule();
   for (const EntryPtr& entry : m.entries) host_.NoteTakenIn(entry->Bytes());
 }
@@ -179,7 +178,9 @@ void Replica::OnRoleChange() {
   led_term_ = core().term();
   if (leads) {
     ++host_.counters.elections_won;
-    if (led_term_ == transfer_term_) ++host_.counters.transfers_received;
+    const ElectionCause& cause = core().election_cause();
+    if (cause.kind == ElectionCause::Kind::kHandover) ++host_.counters.transfers_received;
+    if (host_.events.on_elected) host_.events.on_elected(state_.id, led_term_, cause);
     KVD_FAULT_POINT(kBecameLeader);
   }
   state_.state_machine->OnRoleChange(leads, core().term());

@@ -86,7 +86,6 @@ class Replica {
   std::map<ReplicaId, StoreId> correspondents_;
   bool led_ = false;
   Term led_term_;
-  Term transfer_term_;          // of the last election that a leader has requested
   ReplicaId announced_leader_;  // by StateMachine::OnLeaderKnown; 0 while the leadership changes
   const Index log_end_at_start_;
   bool damage_reported_ = false;

@@ -102,7 +102,10 @@ Store::Store(const Environment& e)
       log_counts_(e.loop, e.files->path(), node_.copies()),
       status_log_(e.files->identity().store) {
   hosts_.set_on_unrepairable(LogUnrepairable);
-  for (size_t i = 0; i < hosts_.size(); ++i) hosts_.host(i)->on_copy_ended = LogCopyEnd;
+  for (size_t i = 0; i < hosts_.size(); ++i) {
+    hosts_.host(i)->on_copy_ended = LogCopyEnd;
+    hosts_.host(i)->on_elected = LogElection;
+  }
   verifier_.on_damage = [this](const absl::Status& damage) {
     rebuild_.rebuilder()->Report(damage, shard::kVerifiedDamageDelay);
   };

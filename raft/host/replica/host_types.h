@@ -112,6 +112,8 @@ struct HostEvents {
   std::function<void(uint64_t bytes)> on_taken_in;
   // Told once if a damaged entry that may have been committed can be had from nobody.
   std::function<void(GroupId, Index)> on_unrepairable;
+  // Called when a replica of this host becomes the leader.
+  std::function<void(GroupId, Term, const ElectionCause&)> on_elected;
   // Called when one of Copies ends.
   std::function<void(const CopyProgress&, bool finished)> on_copy_ended;
   // Called after every turn that changed something; for invariant checks and metrics.

@@ -15,7 +15,25 @@ std::string NameOfCopy(const raft::CopyProgress& copy) {
                       " to_store=", copy.to.value());
 }
 
+const char* NameOfCause(raft::ElectionCause::Kind kind) {
+  using Kind = raft::ElectionCause::Kind;
+  switch (kind) {
+    case Kind::kNoLeader: return "start";
+    case Kind::kHandover: return "handover";
+    case Kind::kLeaderUnreachable: return "leader-unreachable";
+    case Kind::kLeaderSilent: return "leader-silent";
+    case Kind::kSteppedDown: return "stepped-down";
+    case Kind::kRecovery: return "recovery";
+  }
+  return "unknown";
+}
+
 }  // namespace
+
+void LogElection(GroupId group, Term term, const raft::ElectionCause& cause) {
+  spdlog::info("elected group={} term={} cause={} without_leader_ms={}", group.value(),
+               term.value(), NameOfCause(cause.kind), cause.without_leader / milliseconds(1));
+}
 
 void LogCopyEnd(const raft::CopyProgress& copy, bool finished) {
   spdlog::log(finished ? spdlog::level::info : spdlog::level::warn,

@@ -18,6 +18,7 @@ namespace kvd::server {
 
 // Thread-safe.
 void LogCopyEnd(const raft::CopyProgress& copy, bool finished);
+void LogElection(GroupId group, Term term, const raft::ElectionCause& cause);
 
 class StatusLog {
  public:

@@ -37,6 +37,30 @@ TEST_F(Failover, ElectionStartsWhenThePromiseEnds) {
   EXPECT_FALSE(h_.core(1).HoldsLease(h_.now()));
   h_.Elapse(milliseconds(20));
   EXPECT_TRUE(h_.core(2).IsLeader());
+  EXPECT_EQ(h_.core(2).election_cause().kind, ElectionCause::Kind::kLeaderUnreachable);
+}
+
+TEST_F(Failover, EachElectionHasItsCause) {
+  using Kind = ElectionCause::Kind;
+  EXPECT_EQ(h_.core(1).election_cause().kind, Kind::kNoLeader);
+  ASSERT_TRUE(h_.core(1).TransferLeadership(h_.now(), ReplicaId(2)).ok());
+  h_.Elapse(milliseconds(200));
+  ASSERT_TRUE(h_.core(2).IsLeader());
+  EXPECT_EQ(h_.core(2).election_cause().kind, Kind::kHandover);
+  h_.Isolate(2);
+  h_.Elapse(milliseconds(3000));
+  uint64_t leader = h_.core(1).IsLeader() ? 1 : 3;
+  EXPECT_EQ(h_.core(leader).election_cause().kind, Kind::kLeaderSilent);
+  EXPECT_GE(h_.core(leader).election_cause().without_leader, CoreOptions().election_timeout_min);
+  // Only the old leader has the last entry, so no other replica can win with its vote.
+  h_.Isolate(leader);
+  ASSERT_TRUE(h_.Propose(leader, "b").ok());
+  h_.Elapse(milliseconds(3000));
+  h_.Heal();
+  h_.Isolate(2);
+  h_.Elapse(milliseconds(3000));
+  ASSERT_TRUE(h_.core(leader).IsLeader());
+  EXPECT_EQ(h_.core(leader).election_cause().kind, Kind::kSteppedDown);
 }
 
 TEST_F(Failover, ALeaderThatStepsDownIsAsFreshAsItsLastRound) {
