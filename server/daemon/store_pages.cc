@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/console/console_handler.h"
+#include "server/daemon/monitoring/logging.h"
 #include "server/http/listening_sockets.h"
 #include "server/monitor/process_usage.h"
 
@@ -82,6 +83,9 @@ void StorePages::Collect() {
   metrics->SetTotal("kvd_loop_late_turns_total",
                     "Times that nothing was answered for over a tenth of a second",
                     static_cast<double>(sources_.loops->late_turns()));
+  metrics->SetTotal("kvd_logging_dropped_lines_total",
+                    "Log lines dropped because the log was not read or written fast enough",
+                    static_cast<double>(DroppedLogLines()));
   metrics->Set("process_resident_memory_bytes", "Resident memory", usage.resident_bytes);
   metrics->EndRound();
   collected_at_ = std::chrono::steady_clock::now();

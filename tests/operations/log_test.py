@@ -1,4 +1,5 @@
 """What the logs of the stores tell of requests, and of changes to the cluster."""
+import contextlib
 import os
 import re
 import unittest
@@ -22,3 +23,20 @@ class Log(unittest.TestCase):
         self.assertIn("received " + request, logs)
         self.assertRegex(logs, "by=controller group=1 .*adds_store=3")
         self.assertNotIn("a secret", logs)
+        self.assertRegex(logs, r"elected group=1 term=1 cause=start without_leader_ms=\d+")
+
+    def test_a_store_serves_and_exits_while_its_log_is_not_read(self):
+        cluster = self.enterContext(Cluster(0))
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        os.set_blocking(writer, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(writer, b"x" * 4096)
+        os.set_blocking(writer, True)
+        store = cluster.processes[1] = cluster.spawn(*cluster.kvd(1), stderr=writer)
+        os.close(writer)
+        cluster.ctl("put", "k", "v")
+        self.assertEqual(cluster.ctl("get", "k"), "v")
+        store.terminate()
+        self.assertEqual(store.wait(60), 0)

@@ -1,6 +1,7 @@
 """A store under a service manager: notifications, its log, its files; doctor and debug bundle."""
 import json
 import os
+import re
 import signal
 import socket
 import unittest
@@ -28,7 +29,8 @@ class ServiceManager(unittest.TestCase):
         store.send_signal(signal.SIGHUP)
         until(lambda: "no-such-flag" in log.read_text())
         cluster.ctl("setting", "set", "store-down-s", 60)
-        self.assertRegex(log.read_text(), r"action=SetSetting .* from=127.0.0.1:.*store-down-s")
+        until(lambda: re.search(r"action=SetSetting .* from=127.0.0.1:.*store-down-s",
+                                log.read_text()))
         store.terminate()
         until(lambda: manager.recv(99) == b"STOPPING=1")
         self.assertEqual(store.wait(60), 0)

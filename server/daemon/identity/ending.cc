@@ -5,13 +5,13 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "server/daemon/monitoring/logging.h"
 
 namespace kvd::server {
 
 void EndProcess(int exit_code, const std::string& why) {
   spdlog::critical("{}", why);
-  // Not spdlog::shutdown(), which destroys the logger while other threads use it.
-  spdlog::default_logger()->flush();
+  FlushLog();
   _exit(exit_code);
 }
 
@@ -27,7 +27,7 @@ void Die(const std::string& why) {
 }
 
 void ReplaceProcess(const std::function<void()>& start_anew) {
-  spdlog::default_logger()->flush();
+  FlushLog();
   if (start_anew) start_anew();
 }
 

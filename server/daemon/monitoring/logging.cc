@@ -1,13 +1,20 @@
 #include "server/daemon/monitoring/logging.h"
 
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include "server/daemon/monitoring/log_queue.h"
+
 namespace kvd::server {
 namespace {
+
+constexpr size_t kQueuedLinesMax = 4096;
+constexpr std::chrono::seconds kFlushTimeout(2);
+
+// Never destroyed: its thread may be blocked in a write when the process exits.
+LogQueue* log_queue = nullptr;
 
 // A message as the inside of a JSON string.
 class JsonMessage : public spdlog::custom_flag_formatter {
@@ -49,19 +56,23 @@ spdlog::sink_ptr MakeSink(const LogOptions& options) {
 }  // namespace
 
 absl::Status SetUpLogging(const LogOptions& options) {
-  static auto sinks = [] {
-    auto made = std::make_shared<spdlog::sinks::dist_sink_mt>();
-    spdlog::set_default_logger(std::make_shared<spdlog::logger>("kvd", made));
-    spdlog::flush_on(spdlog::level::trace);
-    return made;
-  }();
   try {
-    sinks->set_sinks({MakeSink(options)});
+    spdlog::sink_ptr sink = MakeSink(options);
+    if (log_queue == nullptr) {
+      log_queue = new LogQueue(kQueuedLinesMax, std::move(sink));
+      spdlog::set_default_logger(log_queue->logger());
+    } else {
+      log_queue->SetDestination(std::move(sink));
+    }
   } catch (const spdlog::spdlog_ex& error) {
     return absl::UnavailableError(std::string("--log-file: ") + error.what());
   }
   spdlog::set_level(spdlog::level::from_str(options.level));
   return absl::OkStatus();
 }
+
+bool FlushLog() { return log_queue == nullptr || log_queue->Flush(kFlushTimeout); }
+
+uint64_t DroppedLogLines() { return log_queue == nullptr ? 0 : log_queue->dropped_lines(); }
 
 }  // namespace kvd::server

@@ -18,6 +18,11 @@ struct LogOptions {
 // The first call comes before other threads start. Later ones open the file anew; after an error
 // the log goes on as before.
 absl::Status SetUpLogging(const LogOptions& options);
+// Waits until the lines logged so far are written. Returns false if that takes over two seconds.
+// Call it before the process exits.
+bool FlushLog();
+// The number of lines that did not fit into the log's queue.
+uint64_t DroppedLogLines();
 // Takes gRPC's messages into the log. Of failed TLS handshakes, which any stranger can cause, at
 // most one in 10 s.
 void LogGrpcMessages();

@@ -76,12 +76,49 @@ void SetThreadStackSize() {
 
 int Found(const ServerOptions& options) {
   auto cluster = FoundCluster(options);
+  FlushLog();
   if (!cluster.ok()) {
     std::cerr << "kvd: " << cluster.status().message() << "\n";
     return 1;
   }
   std::cout << "initialised cluster " << *cluster << " in " << options.data_dir
-            << ": start this store with --join, like the other stores\n";
+            << ": start this store with --join, like the other stores\n"
+            << std::flush;
+  return 0;
+}
+
+// Returns the exit code.
+int RunStore(int argc, char** argv, Flags* flags) {
+  for (const std::string& warning : flags->warnings) spdlog::warn("{}", warning);
+  ServerOptions& options = flags->server;
+  if (flags->found) return Found(options);
+  LogGrpcMessages();
+
+  // Debian builds Abseil with its search for lock cycles: 2 % of the CPU time, all of it in gRPC.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  // Before any thread starts, so that only AwaitEnd sees them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (int signal : {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGALRM})
+    sigaddset(&signals, signal);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  // What they tell is an error of the call as well, which is handled where it is made.
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);
+
+  options.start_anew = [argv] { StartAnew(argv); };
+  auto server = Server::Start(options);
+  if (absl::IsCancelled(server.status())) {
+    spdlog::info("stopping: {}", std::string(server.status().message()));
+    return 0;
+  }
+  if (!server.ok()) {
+    if (FlushLog()) std::cerr << "kvd: " << server.status().message() << "\n";
+    return server.status().code() == absl::StatusCode::kInvalidArgument ? 2 : 1;
+  }
+  AwaitEnd(signals, server->get(), [&] { ReopenLog(argc, argv, &flags->log); });
+  (void)NotifyServiceManager("STOPPING=1");
+  (*server)->Stop();
   return 0;
 }
 
@@ -107,37 +144,10 @@ int RunProgram(int argc, char** argv) {
     std::cerr << "kvd: " << logs.message() << "\n";
     return 1;
   }
-  for (const std::string& warning : flags->warnings) spdlog::warn("{}", warning);
-  ServerOptions& options = flags->server;
-  if (flags->found) return Found(options);
-  LogGrpcMessages();
-
-  // Debian builds Abseil with its search for lock cycles: 2 % of the CPU time, all of it in gRPC.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-  // Before any thread starts, so that only AwaitEnd sees them.
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (int signal : {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGALRM})
-    sigaddset(&signals, signal);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  // What they tell is an error of the call as well, which is handled where it is made.
-  std::signal(SIGPIPE, SIG_IGN);
-  std::signal(SIGXFSZ, SIG_IGN);
-
-  options.start_anew = [argv] { StartAnew(argv); };
-  auto server = Server::Start(options);
-  if (absl::IsCancelled(server.status())) {
-    spdlog::info("stopping: {}", std::string(server.status().message()));
-    return 0;
-  }
-  if (!server.ok()) {
-    std::cerr << "kvd: " << server.status().message() << "\n";
-    return server.status().code() == absl::StatusCode::kInvalidArgument ? 2 : 1;
-  }
-  AwaitEnd(signals, server->get(), [&] { ReopenLog(argc, argv, &flags->log); });
-  (void)NotifyServiceManager("STOPPING=1");
-  (*server)->Stop();
-  return 0;
+  int exit_code = RunStore(argc, argv, &*flags);
+  // exit() may wait for the stream that the log's thread is blocked on.
+  if (!FlushLog()) _exit(exit_code);
+  return exit_code;
 }
 
 }  // namespace kvd::server
