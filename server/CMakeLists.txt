@@ -212,6 +212,9 @@ kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 kvd_folder(daemon/monitoring DEPS kvd_server_grpc
   PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_standby)
 
+# Reports of crashes and of stalled loops.
+kvd_folder(daemon/diagnostics DEPS kvd_server_daemon_monitoring PRIVATE_DEPS kvd_proto_foundation_version absl::symbolize)
+
 # Flags and the configuration file.
 kvd_folder(daemon/config
   DEPS kvd_server_daemon_monitoring kvd_server_etcd_admin CLI11::CLI11
@@ -232,7 +235,8 @@ kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_tar
 
 # Puts a store together.
 kvd_folder(daemon
-  DEPS kvd_server_cluster_records kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_grpc_backup kvd_server_monitor
+  DEPS kvd_server_cluster_records kvd_server_daemon_diagnostics kvd_server_daemon_disk kvd_server_daemon_job_host
+       kvd_server_grpc_backup kvd_server_monitor
   PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_etcd_gateway
                kvd_server_etcd_grpc absl::time)
 

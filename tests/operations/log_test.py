@@ -2,6 +2,7 @@
 import contextlib
 import os
 import re
+import signal
 import unittest
 
 from stores import Cluster, until
@@ -40,3 +41,12 @@ class Log(unittest.TestCase):
         self.assertEqual(cluster.ctl("get", "k"), "v")
         store.terminate()
         self.assertEqual(store.wait(60), 0)
+
+    def test_a_crash_leaves_a_stack_trace(self):
+        cluster = self.enterContext(Cluster(0))
+        for fatal in signal.SIGSEGV, signal.SIGABRT:
+            cluster.start(1)
+            cluster.processes[1].send_signal(fatal)
+            self.assertEqual(cluster.processes[1].wait(60), -fatal)
+            self.assertIn(f"received {fatal.name} in thread", cluster.log(1))
+            self.assertRegex(cluster.log(1), r"#\d+ kvd::server::RunProgram\(\) \(kvd\+0x")

@@ -3,12 +3,25 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "proto/foundation/base/check_handler.h"
+
 namespace kvd {
+namespace {
+
+void PrintFailedCheck(const std::string& message) {
+  std::fprintf(stderr, "%s\n", message.c_str());
+  std::fflush(stderr);
+}
+
+void (*check_handler)(const std::string&) = PrintFailedCheck;
+
+}  // namespace
+
+void SetCheckHandler(void (*handler)(const std::string& message)) { check_handler = handler; }
 
 void CheckFailed(const char* file, int line, const char* expression, const std::string& detail) {
-  std::fprintf(stderr, "%s:%d: check failed: %s%s%s%s\n", file, line, expression,
-               detail.empty() ? "" : " (", detail.c_str(), detail.empty() ? "" : ")");
-  std::fflush(stderr);
+  check_handler(std::string(file) + ":" + std::to_string(line) + ": check failed: " + expression +
+                (detail.empty() ? "" : " (" + detail + ")"));
   std::abort();
 }
 

@@ -15,6 +15,7 @@
 #include "proto/foundation/base/standard_streams.h"
 #include "proto/foundation/tls/openssl_lifetime.h"
 #include "server/daemon/config/flags.h"
+#include "server/daemon/diagnostics/crash_report.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/server.h"
 #include "server/daemon/service_manager.h"
@@ -93,6 +94,7 @@ int RunStore(int argc, char** argv, Flags* flags) {
   ServerOptions& options = flags->server;
   if (flags->found) return Found(options);
   LogGrpcMessages();
+  InstallCrashReport();
 
   // Debian builds Abseil with its search for lock cycles: 2 % of the CPU time, all of it in gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
