@@ -155,6 +155,24 @@ groups:
           summary: "Store {{ $labels.store }}: The store is slow, and delays the writes that need it for a majority. If its disk or network stays slow, drain it."
           command: "kvctl store drain {{ $labels.store }}"
           runbook: "runbook.md#slowstore"
+      - alert: DiskPaused
+        expr: max by (job, store) (kvd_trouble{trouble="disk-paused"}) > 0
+        for: 10s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Store {{ $labels.store }}: The store's disk does not complete writes. Its replicas fall behind, and writes that need them for a majority wait. Check the disk, and drain the store if the pauses recur."
+          command: "kvctl store show {{ $labels.store }}"
+          runbook: "runbook.md#diskpaused"
+      - alert: RepeatedStalls
+        expr: max by (job, store) (kvd_trouble{trouble="repeated-stalls"}) > 0
+        for: 1m
+        labels:
+          severity: notice
+        annotations:
+          summary: "Store {{ $labels.store }}: The store repeatedly stops responding for half a second or more, which delays requests and can cause elections. Its log has a line with the cause of each long stall."
+          command: "kvctl store show {{ $labels.store }}"
+          runbook: "runbook.md#repeatedstalls"
       - alert: ClocksDiffer
         expr: max by (job, store) (kvd_trouble{trouble="clocks-differ"}) > 0
         for: 1m

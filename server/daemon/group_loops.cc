@@ -30,6 +30,7 @@ GroupLoops::GroupLoops(size_t count, LoopThread* store, GrpcPort* port) : store_
 
 std::vector<CqLoop*> GroupLoops::all() const {
   std::vector<CqLoop*> all;
+  all.reserve(loops_.size());
   for (LoopThread* loop : loops_) all.push_back(loop->loop());
   return all;
 }
@@ -44,6 +45,12 @@ void GroupLoops::Stop() {
   for (auto& loop : own_) loop->EndThread();
   store_->Stop();
   for (auto& loop : own_) loop->Stop();
+}
+
+std::vector<StallDetector::Subject> GroupLoops::subjects() const {
+  std::vector<StallDetector::Subject> subjects = {store_->subject()};
+  for (const auto& loop : own_) subjects.push_back(loop->subject());
+  return subjects;
 }
 
 uint64_t GroupLoops::late_turns() const {

@@ -30,6 +30,8 @@ class GroupLoops {
   void Stop();
   // Of all, the store's own too: CqLoop::late_turns.
   uint64_t late_turns() const;
+  // All loops, including the store's own. Requires: they run.
+  std::vector<StallDetector::Subject> subjects() const;
 
  private:
   LoopThread* const store_;

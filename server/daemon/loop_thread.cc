@@ -11,8 +11,10 @@ LoopThread::LoopThread(std::unique_ptr<grpc::ServerCompletionQueue> queue)
     : queue_(queue.get()), loop_(std::move(queue)) {}
 
 void LoopThread::Start(const std::string& name, void (*prepare)()) {
-  thread_ = std::thread([this, name, prepare] {
-    NameThread(name.c_str());
+  name_ = name;
+  thread_ = std::thread([this, prepare] {
+    NameThread(name_.c_str());
+    probe_.Attach();
     if (prepare != nullptr) prepare();
     loop_.Run();
   });

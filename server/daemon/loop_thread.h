@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "server/daemon/diagnostics/stall_detector.h"
 
 namespace kvd::server {
 
@@ -23,6 +24,8 @@ class LoopThread {
 
   // The thread gets that name, and calls `prepare`, if any, before it runs the loop.
   void Start(const std::string& name, void (*prepare)() = nullptr);
+  // Requires: runs().
+  StallDetector::Subject subject() { return {name_, &loop_, &probe_}; }
   // From Start to Stop.
   bool runs() const { return thread_.joinable(); }
   // Calls `f` on the loop and returns when it has returned. Requires: runs(), on another thread.
@@ -37,6 +40,8 @@ class LoopThread {
  private:
   grpc::ServerCompletionQueue* const queue_;
   mutable CqLoop loop_;
+  std::string name_;
+  ThreadProbe probe_;
   std::thread thread_;
   bool stopped_ = false;
 };

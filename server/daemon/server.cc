@@ -43,6 +43,7 @@ struct Server::Parts {
   std::unique_ptr<StoreFiles> files;
   std::unique_ptr<LoopThread> loop;  // the store's own
   std::unique_ptr<GroupLoops> loops;
+  StallDetector stalls;
   std::unique_ptr<Databases> databases;
   std::unique_ptr<GroupStates> states;
   std::unique_ptr<StoreBackups> backups;
@@ -126,6 +127,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                                  &store->verifier(),
                                  store->rebuild()->rebuilder(),
                                  security.get(),
+                                 &stalls,
                                  InstallAdmission(options, on, group_loops)};
   services = std::make_unique<StoreServices>(sources);
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
@@ -168,6 +170,7 @@ absl::Status Server::Parts::Begin() {
 void Server::Parts::CollectMetrics() {
   CollectHost(*store->hosts(), *states->groups(), &metrics);
   network->Collect(&metrics);
+  stalls.Collect(&metrics);
   CollectDatabases(databases.get(), &metrics);
   store->rebuild()->Collect(&metrics);
   store->disk().Collect(&metrics);
@@ -196,6 +199,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   std::unique_ptr<Server> server(new Server(std::move(parts)));
   p.loop->Call([&] { status = p.Begin(); });
   if (!status.ok()) return status;
+  // The turn of Begin may wait for the disk. It is no stall, so it must have ended.
+  p.loop->Call([] {});
+  p.stalls.Start(p.loops->subjects());
   const StoreIdentity& identity = p.files->identity();
   std::string http = HttpAddressOf(options);
   spdlog::info("serving address={} http={} store={} cluster={} data_dir={}", AddressOf(options),
@@ -215,6 +221,7 @@ bool Server::IsStalled() const { return parts_->services->cluster().IsStalled();
 void Server::Stop() {
   Parts& p = *parts_;
   if (!p.loop->runs()) return;
+  p.stalls.Stop();
   p.pages->Stop();
   p.loop->Call([&p] { p.store->HandOver(); });
   for (int i = 0; i < 100; ++i) {

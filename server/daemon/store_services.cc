@@ -34,6 +34,9 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   options.fill_disk = [disk = sources.disk](v1::StatusResponse* out) { disk->Fill(out); };
   options.on_recovered = LogRecovered;
   options.security = [security = sources.security] { return security->View(); };
+  options.stalls = [stalls = sources.stalls, loop = sources.loop] {
+    return stalls->Recent(loop->Now());
+  };
   options.strict = directory->identity().strict;
   return options;
 }

@@ -47,6 +47,7 @@ class StoreServices {
     const shard::Verifier* verifier;
     const shard::Rebuilder* rebuilder;
     const StoreSecurity* security;
+    const StallDetector* stalls;
     std::vector<admission::RequestQueue*> requests;  // of all loops
   };
   // All given outlive it.

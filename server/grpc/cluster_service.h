@@ -29,6 +29,7 @@ class ClusterService {
     const shard::Rebuilder* rebuilder = nullptr;
     std::function<void(v1::StatusResponse*)> fill_disk;
     std::function<health::StoreView::Security()> security;  // may be empty
+    std::function<health::StoreView::Stalls()> stalls;      // may be empty
     bool strict = false;                                    // see StoreIdentity
     // Told of a group that was brought back from the replica here.
     std::function<void(const v1::RecoverGroupRequest&, const v1::GroupStatus&)> on_recovered;

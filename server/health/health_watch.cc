@@ -85,6 +85,7 @@ std::vector<Trouble> HealthWatch::Troubles() const {
   if (loop_->Now() - disk_short_at_ < kDiskShortFor)
     view.disk_short_ago = loop_->Now() - disk_short_at_;
   for (GroupId group : host_->groups()) view.groups.push_back(ViewOf(group));
+  view.sync_wait = host_->SyncWait();
   view.clock_ahead_ms = ClockAheadMillis();
   return Summarize(TroublesOf(view));
 }

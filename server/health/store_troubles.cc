@@ -13,6 +13,8 @@ constexpr Duration kLeaderless = std::chrono::seconds(3);
 constexpr Duration kBehind = std::chrono::seconds(30);
 constexpr Duration kSnapshot = std::chrono::seconds(60);
 constexpr int64_t kClockMs = 500;
+constexpr Duration kPausedSync = std::chrono::seconds(3);
+constexpr uint64_t kRepeatedStalls = 3;
 
 int64_t WholeSeconds(Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
@@ -33,6 +35,22 @@ void AddDisk(const StoreView& view, std::vector<Trouble>* out) {
                              absl::StrCat("store ", view.store.value(), " has ",
                                           view.disk_free >> 20, " MiB free on its disk, and needs ",
                                           (view.disk_needed >> 20) + 1, " MiB to accept data")));
+}
+
+void AddPauses(const StoreView& view, std::vector<Trouble>* out) {
+  if (view.sync_wait >= kPausedSync) {
+    out->push_back(
+        MakeTrouble(TroubleKind::kDiskPaused, {.store = view.store},
+                    absl::StrCat("store ", view.store.value(), " has waited ",
+                                 WholeSeconds(view.sync_wait), " s for a sync of its Raft log")));
+  }
+  if (view.stalls.count >= kRepeatedStalls) {
+    out->push_back(MakeTrouble(
+        TroubleKind::kRepeatedStalls, {.store = view.store},
+        absl::StrCat("store ", view.store.value(), " stalled ", view.stalls.count,
+                     " times in the last minute, for up to ", view.stalls.longest / milliseconds(1),
+                     " ms (cause: ", view.stalls.cause, ")")));
+  }
 }
 
 void AddFollowers(const GroupView& group, std::vector<Trouble>* out) {
@@ -125,6 +143,7 @@ void AddRefusals(StoreId store, const StoreView::Refusals& refusals, std::vector
 std::vector<Trouble> TroublesOf(const StoreView& view) {
   std::vector<Trouble> out;
   AddDisk(view, &out);
+  AddPauses(view, &out);
   AddSecurity(view.store, view.security, &out);
   if (!view.damage.empty()) {
     out.push_back(MakeTrouble(

@@ -63,6 +63,14 @@ struct StoreView {
     bool exposed = false;             // accepts plain connections beyond loopback
   };
   Security security;
+  Duration sync_wait{0};  // the age of the oldest write of the Raft log that is not yet durable
+  // The long stalls of the store's loops within the last minute.
+  struct Stalls {
+    uint64_t count = 0;
+    Duration longest{0};
+    std::string cause;  // of the longest one
+  };
+  Stalls stalls;
 };
 
 std::vector<Trouble> TroublesOf(const StoreView& view);

@@ -89,6 +89,14 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "The store is slow, and delays the writes that need it for a majority. If its disk or network "
      "stays slow, drain it.",
      "kvctl store drain {store}", "1m", ""},
+    {Kind::kDiskPaused, "disk-paused", kWarning, Scope::kStore,
+     "The store's disk does not complete writes. Its replicas fall behind, and writes that need "
+     "them for a majority wait. Check the disk, and drain the store if the pauses recur.",
+     "kvctl store show {store}", "10s", ""},
+    {Kind::kRepeatedStalls, "repeated-stalls", kNotice, Scope::kStore,
+     "The store repeatedly stops responding for half a second or more, which delays requests and "
+     "can cause elections. Its log has a line with the cause of each long stall.",
+     "kvctl store show {store}", "1m", ""},
     {Kind::kClocksDiffer, "clocks-differ", kWarning, Scope::kStore,
      "The store's clock differs from those of the other stores. Reads at a given time, and times "
      "that the store prints, are off by the same amount. Synchronise its clock, for example with "

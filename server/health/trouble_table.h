@@ -35,6 +35,8 @@ enum class TroubleKind : uint8_t {
   kDrainStuck,
   kDiskLow,
   kSlowStore,
+  kDiskPaused,
+  kRepeatedStalls,
   kClocksDiffer,
   kOperationStuck,
   kStoreNotScraped,
@@ -71,7 +73,7 @@ enum class TroubleKind : uint8_t {
   kClusterReadOnly,
   kRestoreIncomplete,
 };
-inline constexpr size_t kTroubleKinds = 52;
+inline constexpr size_t kTroubleKinds = 54;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

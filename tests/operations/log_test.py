@@ -3,6 +3,7 @@ import contextlib
 import os
 import re
 import signal
+import time
 import unittest
 
 from stores import Cluster, until
@@ -50,3 +51,16 @@ class Log(unittest.TestCase):
             self.assertEqual(cluster.processes[1].wait(60), -fatal)
             self.assertIn(f"received {fatal.name} in thread", cluster.log(1))
             self.assertRegex(cluster.log(1), r"#\d+ kvd::server::RunProgram\(\) \(kvd\+0x")
+
+    def test_a_frozen_store_blames_the_machine(self):
+        cluster = self.enterContext(Cluster(1))
+
+        def freeze():
+            cluster.processes[1].send_signal(signal.SIGSTOP)
+            time.sleep(0.8)
+            cluster.processes[1].send_signal(signal.SIGCONT)
+            health = cluster.ctl("health", code=None)
+            return re.search(r"stalled \d+ times .*cause: machine", health)
+        until(freeze)
+        until(lambda: re.search(r'stall loop="store loop" ms=\d+ cause=machine state=frozen',
+                                cluster.log(1)))

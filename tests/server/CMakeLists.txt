@@ -30,7 +30,8 @@ kvd_test(shard_test
 kvd_test(standby_parts_test SRCS standby/lease_buckets_test.cc standby/spans_test.cc DEPS kvd_server_cluster_standby kvd_tests_sim_memory)
 kvd_test(data_directory_test SRCS data_directory_test.cc DEPS kvd_server_daemon)
 kvd_test(server_options_test SRCS machine_limits_test.cc server_options_test.cc DEPS kvd_server_daemon)
-kvd_test(diagnostics_test SRCS diagnostics/log_queue_test.cc DEPS kvd_server_daemon)
+kvd_test(diagnostics_test SRCS diagnostics/log_queue_test.cc diagnostics/stall_detector_test.cc diagnostics/stall_tracker_test.cc
+  DEPS kvd_server_daemon)
 kvd_test(rules_test SRCS auth/rules_test.cc DEPS kvd_server_auth)
 kvd_test(need_test SRCS auth/need_test.cc DEPS kvd_server_auth)
 kvd_test(state_files_test SRCS state_files_test.cc DEPS kvd_server_daemon)

@@ -35,6 +35,16 @@ TEST_F(StoreTroubles, NoneWhileAllIsWell) {
   EXPECT_THAT(NamesOf(view_), IsEmpty());
 }
 
+TEST_F(StoreTroubles, APausedDiskAndRepeatedStallsAreReported) {
+  view_.sync_wait = milliseconds(2999);
+  view_.stalls = {.count = 2, .longest = milliseconds(700), .cause = "disk"};
+  EXPECT_THAT(NamesOf(view_), IsEmpty());
+  view_.sync_wait = seconds(3);
+  view_.stalls.count = 3;
+  ASSERT_THAT(NamesOf(view_), ElementsAre("disk-paused", "repeated-stalls"));
+  EXPECT_THAT(TroublesOf(view_)[1].what(), HasSubstr("for up to 700 ms (cause: disk)"));
+}
+
 TEST_F(StoreTroubles, TheLinesOfTheProbesQuoteNoKeyAndNoUser) {
   view_.damage = "a version of key secret/1 cannot be decoded";
   auto& refusals = view_.refusals.emplace_back();

@@ -130,6 +130,14 @@ void CqLoop::Stop() {
   if (must_wake) Wake();
 }
 
+void CqLoop::CheckIn(MonotonicTime now, Duration wait) {
+  Duration delay = now - due_.load(std::memory_order_relaxed);
+  due_.store(now + std::max(wait, Duration::zero()), std::memory_order_relaxed);
+  if (delay <= kLate) return;
+  latest_delay_ = delay;
+  ++late_turns_;
+}
+
 void CqLoop::GiveWay() {
   // A helper holds two gates, and could deadlock with the visitor if it waited for one of them.
   if (gate_ == nullptr || thread_owner_ != this) return;
@@ -262,6 +270,7 @@ void CqLoop::TakeEvents(Duration wait) {
   bool ok = false;
   bool event = Next(wait, &tag, &ok);
   woken_ = Now();
+  CheckIn(woken_, Duration::zero());
   for (int taken = 0; event || --looks > 0; event = Next(Duration::zero(), &tag, &ok)) {
     if (!event) continue;
     Proceed(tag, ok);
@@ -298,7 +307,7 @@ void CqLoop::Run() {
   thread_ = std::this_thread::get_id();
   is_running_ = true;
   current_ = thread_owner_ = this;
-  woken_ = awake_since_ = Now();
+  due_ = woken_ = awake_since_ = Now();
   if (gate_ != nullptr) gate_->Enter();
   while (!stopped_) {
     RunDueTimers();
@@ -306,8 +315,9 @@ void CqLoop::Run() {
     // Behind the requests, so that what they and the events ask of the log is written together.
     RunPosted();
     HelpOthers();
-    if (Now() - woken_ > kLate) ++late_turns_;
-    TakeEvents(UntilWork());
+    Duration wait = UntilWork();
+    CheckIn(Now(), wait);
+    TakeEvents(wait);
   }
   HelpOthers();
   if (gate_ != nullptr) gate_->Leave();

@@ -99,9 +99,13 @@ class CqLoop : public Loop {
   bool TryHold() override { return gate_ != nullptr && gate_->TryEnter(); }
   void Release() override { gate_->Leave(); }
 
-  // How often it was away from its queue for longer than kLate: nothing was answered meanwhile.
-  // Thread-safe.
+  // The time at which the loop last took events, or at which its sleep ends. While it is in the
+  // past, the loop responds to nothing. Thread-safe.
+  MonotonicTime due() const { return due_; }
+  // How often the loop returned more than kLate after due(), and the latest of these delays. The
+  // count changes last. Thread-safe.
   uint64_t late_turns() const { return late_turns_; }
+  Duration latest_delay() const { return latest_delay_; }
   static constexpr Duration kLate = milliseconds(100);
 
  private:
@@ -111,6 +115,8 @@ class CqLoop : public Loop {
     void Proceed(bool) override {}
   };
 
+  // Counts a late turn if there was one, and sets due() to `wait` after `now`.
+  void CheckIn(MonotonicTime now, Duration wait);
   // Between two tasks: lets another loop have its turn.
   void GiveWay();
   Task TakeFirstTimer();
@@ -154,6 +160,8 @@ class CqLoop : public Loop {
   std::atomic<std::thread::id> thread_{};
   std::atomic<bool> is_running_{false};
   std::atomic<bool> stopped_{false};
+  std::atomic<MonotonicTime> due_{MonotonicTime::max()};
+  std::atomic<Duration> latest_delay_{};
   std::atomic<uint64_t> late_turns_{0};
   std::atomic<size_t> stream_operations_{0};
   Random random_;
