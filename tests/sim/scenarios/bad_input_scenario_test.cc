@@ -244,7 +244,12 @@ TEST(SlowDisk, AStoreThatIsSlowLosesItsLeadershipsAndGetsThemBack) {
     slow->SlowDisk(milliseconds(200));
     EXPECT_TRUE(world.Await([&] { return world.Leads(*slow) == 0; }, seconds(10)))
         << world.Describe();
-    EXPECT_TRUE(world.Await([&] { return world.state() != nullptr; }));
+    // A new leader of the controller judges the store again, by its next reports.
+    auto is_slow = [&] {
+      return world.state() != nullptr &&
+             world.Leader()->node().controller()->load().IsSlow(slow->id());
+    };
+    ASSERT_TRUE(world.Await(is_slow, seconds(10)));
     EXPECT_THAT(world.Leader()->node().controller()->load().WhySlow(slow->id()),
                 HasSubstr("its log's syncs take"));
     world.Elapse(seconds(20));

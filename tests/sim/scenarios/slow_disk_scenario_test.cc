@@ -40,6 +40,8 @@ TEST(SlowDisk, AGetThatWaitedIsAnsweredByWhoHasTheKeyThen) {
     ASSERT_TRUE(world.Carry(shardctrler::MoveOf(world.ShardAt("a").value(), 3)));
     ASSERT_TRUE(world.Await([&] { return !HasVersions(asked, GroupId(2)); }));
     ASSERT_TRUE(world.asker().Put("a", "since").ok());
+    // With an outdated map, the store would return a retriable error instead.
+    ASSERT_TRUE(world.Await([&] { return asked.node().routing().Find("a")->group == GroupId(3); }));
     ASSERT_FALSE(answer->has_value());
     asked.process().disk_reader->Release();
     ASSERT_TRUE(world.Await([&] { return answer->has_value(); }));
