@@ -84,7 +84,7 @@ void StorePages::Collect() {
                     "Times that nothing was answered for over a tenth of a second",
                     static_cast<double>(sources_.loops->late_turns()));
   metrics->SetTotal("kvd_logging_dropped_lines_total",
-                    "Log lines dropped because the log was not read or written fast enough",
+                    "Log lines dropped because the log was too slow or could not be written",
                     static_cast<double>(DroppedLogLines()));
   metrics->Set("process_resident_memory_bytes", "Resident memory", usage.resident_bytes);
   metrics->EndRound();

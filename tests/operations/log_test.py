@@ -39,6 +39,7 @@ class Log(unittest.TestCase):
         store = cluster.processes[1] = cluster.spawn(*cluster.kvd(1), stderr=writer)
         os.close(writer)
         cluster.ctl("put", "k", "v")
+        store.send_signal(signal.SIGHUP)
         self.assertEqual(cluster.ctl("get", "k"), "v")
         store.terminate()
         self.assertEqual(store.wait(60), 0)

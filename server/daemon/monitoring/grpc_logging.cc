@@ -1,4 +1,5 @@
 // Writes gRPC's messages to the store's log. From version 1.65 on gRPC logs through Abseil.
+#include <google/protobuf/stubs/common.h>
 #include <spdlog/spdlog.h>
 
 #include <atomic>
@@ -7,6 +8,10 @@
 #include <string_view>
 
 #include "server/daemon/monitoring/logging.h"
+
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+#include <google/protobuf/stubs/logging.h>
+#endif
 
 #ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
 #include "absl/log/globals.h"
@@ -51,6 +56,14 @@ class GrpcSink : public absl::LogSink {
 
 void LogGrpcMessages() {
   GrpcLogger();
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+  // Later versions log through Abseil.
+  google::protobuf::SetLogHandler([](google::protobuf::LogLevel level, const char* /*file*/,
+                                     int /*line*/, const std::string& message) {
+    GrpcLogger().warn("protobuf: {}", message);
+    if (level == google::protobuf::LOGLEVEL_FATAL) FlushLog();
+  });
+#endif
 #ifdef KVD_GRPC_LOGS_THROUGH_ABSEIL
   absl::InitializeLog();
   absl::SetStderrThreshold(absl::LogSeverityAtLeast::kFatal);

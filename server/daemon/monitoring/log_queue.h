@@ -7,23 +7,31 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace kvd::server {
 
 class LogQueue {
  public:
-  // A full queue drops its oldest line, so the last message before an exit is always queued. The
-  // thread receives no signal that is sent to the process.
-  LogQueue(size_t lines_max, std::shared_ptr<spdlog::sinks::sink> destination);
+  // Opens the destination of the lines. It and its sink report errors as spdlog::spdlog_ex. Only
+  // one thread at a time uses the sink.
+  using Opener = std::function<spdlog::sink_ptr()>;
+
+  // Calls `open` at once, and again on the queue's thread after a write has failed. A full queue
+  // drops its oldest line, so the last message before an exit is always queued. The thread receives
+  // no signal that is sent to the process.
+  LogQueue(size_t lines_max, Opener open);
   // Waits until all lines are written.
   ~LogQueue();
 
   const std::shared_ptr<spdlog::logger>& logger() const { return logger_; }
-  // Applies to the queued lines too. Does not wait for a write in progress.
-  void SetDestination(std::shared_ptr<spdlog::sinks::sink> destination);
+  // Calls `open`, and uses its destination from the next line on. Does not wait for a write in
+  // progress. If `open` throws, nothing changes.
+  void Reopen(Opener open);
   // Waits until the lines queued so far are written. Returns false after `timeout`.
   bool Flush(std::chrono::nanoseconds timeout);
+  // The lines that did not fit into the queue, or could not be written.
   uint64_t dropped_lines() const;
 
  private:

@@ -1,9 +1,14 @@
 #include "server/daemon/monitoring/logging.h"
 
+#include <poll.h>
+#include <spdlog/details/null_mutex.h>
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include <cerrno>
 
 #include "server/daemon/monitoring/log_queue.h"
 
@@ -39,11 +44,33 @@ class JsonMessage : public spdlog::custom_flag_formatter {
   }
 };
 
+// spdlog's own sink ignores errors, loses lines on a non-blocking pipe, and holds the lock of the
+// C library's stream while it is blocked.
+class StandardErrorSink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ protected:
+  void sink_it_(const spdlog::details::log_msg& line) override {
+    spdlog::memory_buf_t text;
+    formatter_->format(line, text);
+    for (size_t sent = 0; sent < text.size();) {
+      ssize_t written = write(STDERR_FILENO, text.data() + sent, text.size() - sent);
+      if (written >= 0) {
+        sent += static_cast<size_t>(written);
+      } else if (errno == EAGAIN) {
+        pollfd writable{.fd = STDERR_FILENO, .events = POLLOUT};
+        poll(&writable, 1, -1);
+      } else if (errno != EINTR) {
+        throw spdlog::spdlog_ex("writing to standard error failed", errno);
+      }
+    }
+  }
+  void flush_() override {}
+};
+
 spdlog::sink_ptr MakeSink(const LogOptions& options) {
   constexpr size_t kOldFiles = 4;
-  spdlog::sink_ptr sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+  spdlog::sink_ptr sink = std::make_shared<StandardErrorSink>();
   if (!options.file.empty())
-    sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.file,
+    sink = std::make_shared<spdlog::sinks::rotating_file_sink_st>(options.file,
                                                                   options.file_mb << 20, kOldFiles);
   auto formatter = std::make_unique<spdlog::pattern_formatter>("%Y-%m-%dT%H:%M:%S.%e %L %v");
   if (options.format == "json")
@@ -57,12 +84,12 @@ spdlog::sink_ptr MakeSink(const LogOptions& options) {
 
 absl::Status SetUpLogging(const LogOptions& options) {
   try {
-    spdlog::sink_ptr sink = MakeSink(options);
+    auto open = [options] { return MakeSink(options); };
     if (log_queue == nullptr) {
-      log_queue = new LogQueue(kQueuedLinesMax, std::move(sink));
+      log_queue = new LogQueue(kQueuedLinesMax, open);
       spdlog::set_default_logger(log_queue->logger());
     } else {
-      log_queue->SetDestination(std::move(sink));
+      log_queue->Reopen(open);
     }
   } catch (const spdlog::spdlog_ex& error) {
     return absl::UnavailableError(std::string("--log-file: ") + error.what());

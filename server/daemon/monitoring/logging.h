@@ -21,10 +21,10 @@ absl::Status SetUpLogging(const LogOptions& options);
 // Waits until the lines logged so far are written. Returns false if that takes over two seconds.
 // Call it before the process exits.
 bool FlushLog();
-// The number of lines that did not fit into the log's queue.
+// The number of lines that did not fit into the log's queue, or could not be written.
 uint64_t DroppedLogLines();
-// Takes gRPC's messages into the log. Of failed TLS handshakes, which any stranger can cause, at
-// most one in 10 s.
+// Takes gRPC's and Protobuf's messages into the log. Of failed TLS handshakes, which any stranger
+// can cause, at most one in 10 s.
 void LogGrpcMessages();
 
 }  // namespace kvd::server

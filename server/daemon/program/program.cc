@@ -115,7 +115,11 @@ int RunStore(int argc, char** argv, Flags* flags) {
     return 0;
   }
   if (!server.ok()) {
-    if (FlushLog()) std::cerr << "kvd: " << server.status().message() << "\n";
+    if (!flags->log.file.empty()) spdlog::critical("{}", std::string(server.status().message()));
+    FlushLog();
+    // The write may block, so a signal must be able to end the process.
+    pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+    std::cerr << "kvd: " << server.status().message() << "\n";
     return server.status().code() == absl::StatusCode::kInvalidArgument ? 2 : 1;
   }
   AwaitEnd(signals, server->get(), [&] { ReopenLog(argc, argv, &flags->log); });
@@ -147,7 +151,7 @@ int RunProgram(int argc, char** argv) {
     return 1;
   }
   int exit_code = RunStore(argc, argv, &*flags);
-  // exit() may wait for the stream that the log's thread is blocked on.
+  // exit() may wait for the file that the log's thread is blocked on.
   if (!FlushLog()) _exit(exit_code);
   return exit_code;
 }

@@ -20,6 +20,7 @@ constexpr std::chrono::seconds kLongWait(60);
 // Blocks in the write of the line "pause" until `resume` is set.
 struct PausingSink : spdlog::sinks::base_sink<std::mutex> {
   void sink_it_(const spdlog::details::log_msg& line) override {
+    if (broken) throw spdlog::spdlog_ex("the file is closed");
     lines.emplace_back(line.payload.data(), line.payload.size());
     if (lines.back() != "pause") return;
     paused.set_value();
@@ -27,6 +28,7 @@ struct PausingSink : spdlog::sinks::base_sink<std::mutex> {
   }
   void flush_() override {}
 
+  bool broken = false;
   std::vector<std::string> lines;
   std::promise<void> paused;
   std::promise<void> resume;
@@ -40,7 +42,8 @@ class LogQueueTest : public testing::Test {
   }
 
   const std::shared_ptr<PausingSink> sink_ = std::make_shared<PausingSink>();
-  std::optional<LogQueue> holder_{std::in_place, 3, sink_};
+  std::shared_ptr<PausingSink> opened_ = sink_;
+  std::optional<LogQueue> holder_{std::in_place, 3, [this] { return opened_; }};
   LogQueue& queue_ = *holder_;
 };
 
@@ -63,10 +66,21 @@ TEST_F(LogQueueTest, AFlushEndsAtItsTimeout) {
 TEST_F(LogQueueTest, TheDestinationIsReplacedDuringABlockedWrite) {
   auto next = std::make_shared<PausingSink>();
   queue_.logger()->info("queued");
-  queue_.SetDestination(next);
+  queue_.Reopen([next] { return next; });
   sink_->resume.set_value();
   EXPECT_TRUE(queue_.Flush(kLongWait));
   EXPECT_THAT(next->lines, ElementsAre("queued"));
+}
+
+TEST_F(LogQueueTest, AFailedWriteIsCountedAndTheDestinationIsReopened) {
+  sink_->broken = true;
+  opened_ = std::make_shared<PausingSink>();
+  queue_.logger()->info("lost");
+  queue_.logger()->info("next");
+  sink_->resume.set_value();
+  EXPECT_TRUE(queue_.Flush(kLongWait));
+  EXPECT_EQ(queue_.dropped_lines(), 1u);
+  EXPECT_THAT(opened_->lines, ElementsAre("dropped 1 log lines: the file is closed", "next"));
 }
 
 }  // namespace
