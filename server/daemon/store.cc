@@ -153,6 +153,7 @@ void Store::Watch() {
   status_log_.NoteCopies(node_.DataCopies());
   status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(),
                         environment_.databases->disk()->ReserveBytes());
+  status_log_.NoteSyncWait(loop->Now(), hosts_.SyncWait());
   status_log_.NoteLeaders(groups);
   if (node_.controller() != nullptr) status_log_.NoteOperations(node_.controller()->state());
 }

@@ -18,7 +18,7 @@ constexpr Duration kDelayedSampleInterval = milliseconds(10);
 constexpr Duration kCountedStall = milliseconds(250);
 constexpr Duration kUnhealthyStall = milliseconds(500);
 constexpr Duration kRecentStallAge = std::chrono::minutes(1);
-// Within this time after a report, only a stall of twice the length is logged.
+// Within this time after a report, a short stall is logged only if it has twice the length.
 constexpr Duration kStallLogInterval = std::chrono::seconds(10);
 
 LoopSample SampleOf(const StallDetector::Subject& subject, Duration overslept) {
@@ -104,13 +104,13 @@ void StallDetector::Count(const Stall& stall, MonotonicTime now) {
 }
 
 void StallDetector::Log(const Subject& subject, const Stall& stall, MonotonicTime now) {
-  if (now - logged_at_ < kStallLogInterval && stall.length < 2 * logged_length_) {
+  if (now - logged_at_ < kStallLogInterval &&
+      stall.length < std::min(2 * logged_length_, kUnhealthyStall)) {
     unlogged_ += stall.ended ? 1 : 0;
     return;
   }
   logged_at_ = now;
-  // The end of a stall that was reported as ongoing is logged too.
-  logged_length_ = stall.ended ? stall.length : Duration::zero();
+  logged_length_ = stall.length;
   // The stack of a thread that had no CPU would blame the wrong code.
   std::optional<StackTrace> stack;
   if (stall.has_stack && CauseOf(stall.state) != "machine")

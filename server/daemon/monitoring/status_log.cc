@@ -76,6 +76,19 @@ void StatusLog::NoteDisks(const client::Routing& routing, const raft::HostSet& h
   }
 }
 
+void StatusLog::NoteSyncWait(MonotonicTime now, Duration wait) {
+  bool paused = wait >= milliseconds(500);
+  if (paused && !disk_paused_at_) {
+    disk_paused_at_ = now - wait;
+    spdlog::warn("disk paused: a sync of the Raft log has been pending for {} ms",
+                 wait / milliseconds(1));
+  } else if (!paused && disk_paused_at_) {
+    spdlog::warn("disk resumed after about {} s",
+                 (now - *disk_paused_at_) / std::chrono::seconds(1));
+    disk_paused_at_.reset();
+  }
+}
+
 void StatusLog::NoteLeaders(const std::vector<GroupView>& groups) {
   std::map<GroupId, std::pair<StoreId, Term>> now;
   for (const GroupView& group : groups) {

@@ -27,6 +27,8 @@ class StatusLog {
   // Disks of all stores, as `host` has heard; of this store's own `guard` knows more.
   void NoteDisks(const client::Routing& routing, const raft::HostSet& host,
                  const storage::DiskGuard& guard, uint64_t reserve_bytes);
+  // `wait`: see HostSet::SyncWait.
+  void NoteSyncWait(MonotonicTime now, Duration wait);
   // Of all groups that are here.
   void NoteLeaders(const std::vector<GroupView>& groups);
   // Moves, splits and repairs, on a store with a replica of the controller. Leaves out those that
@@ -40,6 +42,7 @@ class StatusLog {
   // As they were logged last.
   std::map<std::string, int64_t> copies_;  // their ages, in intervals
   std::map<StoreId, DiskState> disks_;
+  std::optional<MonotonicTime> disk_paused_at_;
   std::map<GroupId, std::pair<StoreId, Term>> leaders_;
   std::optional<std::map<OperationId, shardctrler::Phase>> phases_;
 };
