@@ -17,8 +17,12 @@ bool Scheduler::RunOne() {
   std::pop_heap(queue_.begin(), queue_.end(), std::greater<>());
   Event event = std::move(queue_.back());
   queue_.pop_back();
+  if (event.when != now_) events_before_now_ = events_;
   now_ = event.when;
   ++events_;
+  // No timeout can end tasks that post each other endlessly, because they take no time.
+  constexpr uint64_t kEventsAtOnceMax = 2'000'000;
+  KVD_CHECK_MSG(events_ - events_before_now_ < kEventsAtOnceMax, "livelock: time stands still");
   (*event.task)();
   if (after_event) after_event();
   return true;

@@ -51,6 +51,7 @@ class Scheduler {
   Random random_;
   MonotonicTime now_{std::chrono::hours(1)};
   uint64_t events_ = 0;
+  uint64_t events_before_now_ = 0;
   uint64_t order_ = 0;
   std::vector<Event> queue_;  // a heap; std::priority_queue cannot move an element out
 };
