@@ -134,10 +134,15 @@ void ChangePolls::Look(const PollPtr& poll) {
     }
     return Finish(poll, std::move(response));
   }
-  poll->history = nullptr;
+  std::shared_ptr<HistoryScan> own = std::exchange(poll->history, nullptr);
   if (poll->from.at <= settled && poll->from.resolved() < here->changes().since()) {
     KVD_FAULT_POINT(kWatchReadsHistory);
-    poll->history = searches_.FindOrStart(poll->owner, mark, poll->range, poll->from, settled);
+    // A retry may arrive while an earlier request of the watch waits for the disk. Each keeps its
+    // search, or they would restart each other's after every step.
+    bool continues = own != nullptr && poll->from < own->end();
+    poll->history =
+        continues ? std::move(own)
+                  : searches_.FindOrStart(poll->owner, mark, poll->range, poll->from, settled);
     poll->skipped = true;
     if (!poll->history->done()) return QueueStep(poll);
   }
