@@ -119,6 +119,8 @@ TEST_P(ContentionScenario, AReservationEndsStarvationAndExpires) {
   EXPECT_FALSE(TrySlowTransaction(7));
   EXPECT_TRUE(TrySlowTransaction(7) || TrySlowTransaction(7));
   EXPECT_FALSE(TrySlowTransaction(8));
+  // Reordered appends can delay replication by several heartbeats, which is not under test.
+  world_.network().faults = {.delay_min = milliseconds(1), .delay_max = milliseconds(1)};
   world_.Elapse(milliseconds(1100));
   EXPECT_EQ(world_.asker().Put("k", "0", milliseconds(300)), absl::OkStatus());
   AwaitAll();
