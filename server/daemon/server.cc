@@ -108,7 +108,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   if (!created.ok()) return created.status();
   jobs = *std::move(created);
   store->node()->RunBackups(backups.get());
-  absl::Status connected = security->Connect(on, &store->node()->caller(), files.get());
+  absl::Status connected =
+      security->Connect(on, &store->node()->caller(), files.get(), store->writer());
   if (!connected.ok()) return connected;
   store->node()->on_report = [this](auto* report) {
     security->FillReport(report);

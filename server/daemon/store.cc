@@ -93,13 +93,13 @@ Store::Store(const Environment& e)
                 }),
       rebuild_(e.loop, &hosts_, &worker_,
                {e.files->path(), e.states->given_up(), e.options.start_anew}),
-      disk_(e.loop, e.databases),
+      disk_(e.loop, e.databases, &e.files->directory()),
       node_(e.loop, &hosts_, e.states->groups(), e.network->caller(), e.network->forwarders(),
             NodeOptionsOf(e, &disk_)),
-      membership_(e.loop, &worker_, e.files, &node_, e.network->transport()),
-      identity_watch_({e.loop, e.files, e.databases->log(), &node_, e.network->transport(),
-                       e.options.start_anew}),
-      log_counts_(e.loop, e.files->path(), node_.copies()),
+      membership_(e.loop, &worker_, e.files, &writer_, &node_, e.network->transport()),
+      identity_watch_({e.loop, e.files, &writer_, e.databases->log(), &node_,
+                       e.network->transport(), e.options.start_anew}),
+      log_counts_(&writer_, e.files->path(), node_.copies()),
       status_log_(e.files->identity().store) {
   hosts_.set_on_unrepairable(LogUnrepairable);
   for (size_t i = 0; i < hosts_.size(); ++i) {
@@ -149,10 +149,9 @@ void Store::Watch() {
               }));
   hosts_.SetPressure(disk_.Pressure(node_.identity().version));
   log_counts_.Keep();
-  promise_limit_.MaybeLower(loop->Now());
+  promise_limit_.MaybeLower(loop->Now(), &writer_);
   status_log_.NoteCopies(node_.DataCopies());
-  status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(),
-                        environment_.databases->disk()->ReserveBytes());
+  status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(), disk_.guard().reserve_bytes());
   status_log_.NoteSyncWait(loop->Now(), hosts_.SyncWait());
   status_log_.NoteLeaders(groups);
   if (node_.controller() != nullptr) status_log_.NoteOperations(node_.controller()->state());
@@ -177,7 +176,7 @@ void Store::Stop() {
 void Store::StopWorkers() {
   disk_.StopWorker();
   worker_.Stop();
-  log_counts_.StopWorker();
+  writer_.Stop();
 }
 
 }  // namespace kvd::server

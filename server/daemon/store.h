@@ -63,6 +63,7 @@ class Store {
   bool caught_up() const { return std::chrono::steady_clock::now() < caught_up_until_.load(); }
 
   node::Node* node() { return &node_; }
+  FileWriter* writer() { return &writer_; }
   raft::HostSet* hosts() { return &hosts_; }
   const DiskRoom& disk() const { return disk_; }
   const shard::Verifier& verifier() const { return verifier_; }
@@ -71,6 +72,7 @@ class Store {
  private:
   const Environment environment_;
   // Each uses only those above it.
+  FileWriter writer_{environment_.loop, environment_.files};
   PromiseLimit promise_limit_;
   raft::HostSet hosts_;
   ThreadWorker worker_;  // verifies, and removes files

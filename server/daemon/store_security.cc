@@ -33,7 +33,8 @@ void StoreSecurity::Reload() {
   }
 }
 
-absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, StoreFiles* files) {
+absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, const StoreFiles* files,
+                                    FileWriter* writer) {
   loop_ = loop;
   if (IsExposed(options_))
     spdlog::warn(
@@ -48,13 +49,17 @@ absl::Status StoreSecurity::Connect(Loop* loop, node::GroupCaller* caller, Store
   if (tls_ == nullptr) return absl::OkStatus();
   const StoreIdentity& identity = files->identity();
   bool may_be_on = RequiresTls(options_) && identity.identity.version >= kAccessClusterVersion;
-  auto note = [files](bool enabled) {
-    StoreIdentity now = files->identity();
-    if (now.users == enabled) return absl::OkStatus();
-    now.users = enabled;
-    absl::Status saved = files->Save(now);
-    if (saved.ok()) spdlog::info("authentication is {}", enabled ? "enabled" : "disabled");
-    return saved;
+  auto note = [files, writer](bool enabled) {
+    if (!writer->changes_identity()) {
+      if (files->identity().users == enabled) return absl::OkStatus();
+      writer->ChangeIdentity([enabled](StoreIdentity& now) { now.users = enabled; },
+                             [enabled](bool written) {
+                               if (written)
+                                 spdlog::info("authentication is {}",
+                                              enabled ? "enabled" : "disabled");
+                             });
+    }
+    return absl::UnavailableError("the file KVD is being written");
   };
   rules_ = std::make_unique<node::RulesCopy>(
       loop, caller,

@@ -6,7 +6,7 @@
 #include "proto/foundation/tls/tls_files.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/daemon/config/server_options.h"
-#include "server/daemon/identity/store_files.h"
+#include "server/daemon/identity/file_writer.h"
 #include "server/grpc/auth/audit_log.h"
 #include "server/grpc/auth/gate.h"
 #include "server/health/store_troubles.h"
@@ -27,7 +27,8 @@ class StoreSecurity {
   void Reload();
 
   // Opens the audit log. Once, before all below. All given are used until Stop.
-  absl::Status Connect(Loop* loop, node::GroupCaller* caller, StoreFiles* files);
+  absl::Status Connect(Loop* loop, node::GroupCaller* caller, const StoreFiles* files,
+                       FileWriter* writer);
   service::GatePolicy policy() const;
   // These five on the loop.
   void Start();

@@ -2,11 +2,9 @@
 
 #include <spdlog/spdlog.h>
 
-#include <filesystem>
 #include <string>
 
 #include "absl/strings/str_join.h"
-#include "proto/foundation/base/files.h"
 #include "proto/foundation/version/version.h"
 #include "server/grpc/auth/delete_all_guard.h"
 #include "server/grpc/transport/unary.h"
@@ -26,9 +24,8 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   service::ClusterService::Options options;
   options.version = kProgramVersion;
   options.commit = kProgramCommit;
-  const DataDirectory* directory = sources.directory;
-  options.data_bytes = [directory] { return DirectoryBytes(directory->data_path()); };
-  options.log_bytes = [directory] { return DirectoryBytes(directory->raft_path()); };
+  options.data_bytes = [disk = sources.disk] { return disk->data_bytes(); };
+  options.log_bytes = [disk = sources.disk] { return disk->log_bytes(); };
   options.verifier = sources.verifier;
   options.rebuilder = sources.rebuilder;
   options.fill_disk = [disk = sources.disk](v1::StatusResponse* out) { disk->Fill(out); };
@@ -37,15 +34,13 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   options.stalls = [stalls = sources.stalls, loop = sources.loop] {
     return stalls->Recent(loop->Now());
   };
-  options.strict = directory->identity().strict;
+  options.strict = sources.directory->identity().strict;
   return options;
 }
 
 monitor::LoadSampler LoadSamplerOf(const StoreServices::Sources& sources) {
   return {sources.loop, sources.node->options().store, &sources.node->groups(), sources.metrics,
-          [directory = sources.directory] {
-            return DirectoryBytes(directory->data_path()) + DirectoryBytes(directory->raft_path());
-          }};
+          [disk = sources.disk] { return disk->data_bytes() + disk->log_bytes(); }};
 }
 
 }  // namespace

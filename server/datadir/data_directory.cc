@@ -200,9 +200,13 @@ std::string FormatIdentity(const StoreIdentity& identity) {
   return absl::StrCat(text, kChecksum, Crc32c(text), "\n");
 }
 
+absl::Status DataDirectory::Write(const StoreIdentity& identity) const {
+  return ReplaceFile(path_, "KVD", FormatIdentity(identity));
+}
+
 absl::Status DataDirectory::Save(const StoreIdentity& identity) {
-  absl::Status status = ReplaceFile(path_, "KVD", FormatIdentity(identity));
-  if (status.ok()) identity_ = identity;
+  absl::Status status = Write(identity);
+  if (status.ok()) NoteWritten(identity);
   return status;
 }
 

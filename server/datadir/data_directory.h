@@ -58,6 +58,9 @@ class DataDirectory {
   const StoreIdentity& identity() const { return identity_; }
   // Durable when it returns.
   absl::Status Save(const StoreIdentity& identity);
+  // The two steps of Save. Write may run on another thread, but only one at a time.
+  absl::Status Write(const StoreIdentity& identity) const;
+  void NoteWritten(const StoreIdentity& identity) { identity_ = identity; }
 
   // data_directory_lost.cc, which has the order of the steps.
   bool HoldsDatabases() const;  // raft/, what would become it, or data/

@@ -52,6 +52,7 @@ class Node : public NodeEvents {
   // On the store's loop.
   NodeRouter& router() { return router_; }
   GroupCaller& caller() { return caller_; }
+  void ReportSoon() { reporter_.ReportSoon(); }
   const BackgroundBudget& budget() const { return pacer_.budget(); }
   const NodeOptions& options() const { return options_; }
   // The snapshots, log replays and shard moves that this store runs.

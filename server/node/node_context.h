@@ -50,7 +50,8 @@ struct NodeOptions {
 // Callbacks that the node's owner sets. Each may be empty.
 struct NodeEvents {
   // Marks the data directory with a version of the cluster, durably, so that programs that do not
-  // serve it refuse the directory. Without it the store stays at the version that it started with.
+  // serve it refuse the directory. It does not wait: it fails until the mark is durable, and is
+  // called again after each report. Without it the store stays at the version that it started with.
   std::function<absl::Status(uint32_t version)> mark_version;
   // Told whenever something new is known of the cluster's identity.
   std::function<void(const ClusterIdentity&)> on_identity;

@@ -62,6 +62,8 @@ MUTANTS = [
      "while (next_ != end_ && (!cursor_.Valid() || cursor_.key() >= *next_)) {", "while (false) {"),
     ("a state that can't take more holds up the loop", "raft/host/replica/applier.cc",
      "bool stalled = !replica_.state_machine->CanApply();", "bool stalled = false;"),
+    ("a loop asks the file system for its free space", "server/group/maintenance/disk_watch.cc",
+     "  reading->promised_bytes = promised", "  reading->free_bytes = disk_->FreeBytes();\n  reading->promised_bytes = promised"),
     ("commit an earlier term's entry by counting (figure 8)", "raft/core/core_leader.cc",
      "if (quorum <= commit_index() || log_.TermAt(quorum) != term()) return;",
      "if (quorum <= commit_index()) return;"),

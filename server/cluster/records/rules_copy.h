@@ -27,7 +27,8 @@ class RulesCopy {
     bool requires_tls = false;
     // Users were off when the store last heard: it serves before the controller answers.
     bool known_off = false;
-    // Notes durably whether users are on. Until that succeeds the store confirms no revision.
+    // Notes durably whether authentication is enabled. It does not wait: it fails until the note is
+    // durable, and until then the store confirms no revision.
     std::function<absl::Status(bool enabled)> note;
   };
   // Both outlive it.

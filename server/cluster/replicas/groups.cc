@@ -86,7 +86,7 @@ absl::Status Groups::Start(const GroupEnvironment& environment, std::vector<raft
     if (log.removed) {
       // The process may have ended before its state was erased.
       removed_[id] = log.replica;
-      Erase(id);
+      Erase(id, [] {});
       continue;
     }
     auto opened = groups_.extract(id);
@@ -133,14 +133,12 @@ void Groups::Create(GroupId id, ReplicaId replica, const raft::Configuration& vo
   KVD_CHECK_LOOP(environment_.loop);
   if (ReplicaOf(id) == replica) return done(absl::OkStatus());
   // The group sends its state anew: what was set aside of it is not needed.
-  if (auto old = aside_.find(id); old != aside_.end()) {
-    ReplicaId replaced = old->second.replica;
-    if (absl::Status kept = NoLongerAside(id); !kept.ok()) return done(kept);
-    return Remove(id, replaced,
-                  [this, id, replica, voters, done = std::move(done)](const absl::Status& status) {
-                    if (!status.ok()) return done(status);
-                    Create(id, replica, voters, done);
-                  });
+  if (aside_.contains(id)) {
+    return RemoveFromAside(
+        id, [this, id, replica, voters, done = std::move(done)](const absl::Status& status) {
+          if (!status.ok()) return done(status);
+          Create(id, replica, voters, done);
+        });
   }
   auto removed = removed_.find(id);
   if (removed != removed_.end() && replica <= removed->second) {
@@ -193,13 +191,23 @@ void Groups::Begin(raft::GroupLog log, Done done) {
       });
 }
 
-void Groups::Erase(GroupId id) {
+void Groups::Erase(GroupId id, Task then) {
   KVD_CHECK_LOOP(environment_.loop);
-  auto [begin, end] = storage::GroupBounds(id);
-  auto batch = engine_->NewBatch();
-  batch->DeleteRange(begin, end);
-  // The engine's own failures are seen to where it is opened.
-  (void)engine_->Write(*batch);
+  auto erase = [engine = engine_, id] {
+    MayWaitForDisk even_without_a_worker;
+    auto [begin, end] = storage::GroupBounds(id);
+    auto batch = engine->NewBatch();
+    batch->DeleteRange(begin, end);
+    // The engine's own failures are seen to where it is opened.
+    (void)engine->Write(*batch);
+    return false;
+  };
+  // The state of a later replica is created by the same worker, and so after the erasure.
+  LoopWorker(environment_.loop, options_.snapshot_installer)
+      .Run(std::move(erase),
+           [alive = std::weak_ptr<bool>(alive_), then = std::move(then)]() mutable {
+             if (!alive.expired()) then();
+           });
 }
 
 void Groups::Retire(GroupId id) {
@@ -211,13 +219,30 @@ void Groups::Retire(GroupId id) {
   local->change.reset();
 }
 
+void Groups::SaveAside(Done done) {
+  auto kept = std::make_shared<absl::Status>();
+  SetAsideReplicas aside = aside_;
+  for (GroupId id : leaving_aside_) aside.erase(id);
+  auto keep = [kept, keep = keep_aside, aside = std::move(aside)] {
+    MayWaitForDisk even_without_a_worker;
+    if (keep) *kept = keep(aside);
+    return false;
+  };
+  LoopWorker(environment_.loop, options_.snapshot_installer)
+      .Run(std::move(keep), [alive = std::weak_ptr<bool>(alive_), kept, done = std::move(done)] {
+        if (!alive.expired()) done(*kept);
+      });
+}
+
 // On disk first: a replica that comes in its place would not be started next time.
-absl::Status Groups::NoLongerAside(GroupId id) {
-  SetAsideReplicas next = aside_;
-  next.erase(id);
-  absl::Status kept = keep_aside ? keep_aside(next) : absl::OkStatus();
-  if (kept.ok()) aside_ = std::move(next);
-  return kept;
+void Groups::RemoveFromAside(GroupId id, Done done) {
+  if (!leaving_aside_.insert(id).second)
+    return done(absl::UnavailableError("the previous replica is being removed"));
+  SaveAside([this, id, done = std::move(done)](const absl::Status& kept) {
+    leaving_aside_.erase(id);
+    if (!kept.ok()) return done(kept);
+    Remove(id, aside_.extract(id).mapped().replica, done);
+  });
 }
 
 void Groups::Disown(GroupId id, ReplicaId replica, Done done) {
@@ -228,18 +253,15 @@ void Groups::Disown(GroupId id, ReplicaId replica, Done done) {
   bool empty = (id != shardctrler::kControllerGroup && meta.shards.shards().empty()) ||
                meta.etcd.spec.deleted;
   if (left || empty) return Remove(id, replica, std::move(done));
-  SetAsideReplicas next = aside_;
-  next[id] = {replica, environment_.loop->WallMillis() + kAsideMillis};
-  absl::Status kept = keep_aside(next);
-  if (!kept.ok()) return done(kept);
-  aside_ = std::move(next);
+  aside_[id] = {replica, environment_.loop->WallMillis() + kAsideMillis};
   Retire(id);
   environment_.host->StopGroup(id);
   // What waits for it to lead is told.
   Find(id)->group->OnRoleChange(false, Term());
   groups_.erase(id);
   ShareRowCache();
-  done(absl::OkStatus());
+  // After a crash before this write, the replica starts and is disowned again.
+  SaveAside(std::move(done));
 }
 
 // The tombstone first: a crash in between erases the rest at the next start.
@@ -263,9 +285,10 @@ void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
       [this, id, had_keyspace, alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
         if (alive.expired()) return;
         KVD_FAULT_POINT(kBeforeErase);
-        Erase(id);
-        if (had_keyspace && on_keyspace_erased) on_keyspace_erased(id);
-        done(absl::OkStatus());
+        Erase(id, [this, id, had_keyspace, done] {
+          if (had_keyspace && on_keyspace_erased) on_keyspace_erased(id);
+          done(absl::OkStatus());
+        });
       });
   if (LocalGroup* local = Find(id)) {
     // What waits for it to lead is told.
@@ -305,8 +328,7 @@ void Groups::RemoveWhoLeft() {
   for (GroupId id : left) Remove(id, ReplicaOf(id), [](const absl::Status&) {});
   uint64_t now = environment_.loop->WallMillis();
   for (const auto& [id, old] : SetAsideReplicas(aside_)) {
-    if (old.until_ms > now || !NoLongerAside(id).ok()) continue;
-    Remove(id, old.replica, [](const absl::Status&) {});
+    if (old.until_ms <= now) RemoveFromAside(id, [](const absl::Status&) {});
   }
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "mapreduce/coordinator/state/machine.h"
@@ -117,17 +118,22 @@ class Groups {
   std::function<void(GroupId)> on_removing;
   // Called after the replica of a deleted etcd keyspace has been erased.
   std::function<void(GroupId)> on_keyspace_erased;
-  // Keeps for the next start, durably, what is set aside. Without it nothing is.
+  // Keeps for the next start, durably, what is set aside. Without it nothing is. A worker
+  // calls it.
   std::function<absl::Status(const SetAsideReplicas&)> keep_aside;
 
  private:
   // Of a replica whose log is there: makes its state, empty, away from the loop, and starts it.
   void Begin(raft::GroupLog log, Done done);
   absl::Status StartOne(raft::GroupLog log, LocalGroup local);
-  void Erase(GroupId id);
+  // Erases the state away from the loop, which must not wait for a stalled engine.
+  void Erase(GroupId id, Task then);
   // The replica here does nothing any more, and is forgotten by all but the host.
   void Retire(GroupId id);
-  absl::Status NoLongerAside(GroupId id);
+  // Makes aside_ durable, without the replicas in leaving_aside_.
+  void SaveAside(Done done);
+  // Removes a replica that is set aside.
+  void RemoveFromAside(GroupId id, Done done);
 
   storage::Engine* const engine_;
 
@@ -139,6 +145,7 @@ class Groups {
   std::map<GroupId, ReplicaId> removed_;
   std::map<GroupId, ReplicaId> creating_;
   SetAsideReplicas aside_;
+  std::set<GroupId> leaving_aside_;  // their removal from the file is in progress
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -24,8 +24,7 @@ class DataDisk : public storage::Disk {
   bool CreateReserve(uint64_t bytes) override;
   storage::CompactionLoad Compactions() const override;
   void LimitCompactions(uint64_t bytes) override { compactions_->Limit(bytes); }
-  // Of the whole file system; 0 if that can't be told.
-  uint64_t SizeBytes() const;
+  uint64_t SizeBytes() const override;
 
   // What compactions are overdue with. Set before it is asked.
   std::function<storage::CompactionLoad()> backlog;

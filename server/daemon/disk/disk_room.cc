@@ -2,24 +2,42 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/files.h"
 #include "proto/types/cluster_identity.h"
 #include "raft/rocks/spare_time.h"
 #include "server/daemon/disk/erased_group.h"
 
 namespace kvd::server {
 
-DiskRoom::DiskRoom(Loop* loop, Databases* databases) : loop_(loop), databases_(databases) {}
+DiskRoom::DiskRoom(Loop* loop, Databases* databases, const DataDirectory* directory)
+    : loop_(loop), databases_(databases), directory_(directory) {}
+
+void DiskRoom::MeasureDirectories() {
+  // With many files, the measurements take at most a hundredth of the time.
+  constexpr int kPauseFactor = 100;
+  auto began = std::chrono::steady_clock::now();
+  data_bytes_ = DirectoryBytes(directory_->data_path());
+  log_bytes_ = DirectoryBytes(directory_->raft_path());
+  next_measurement_ =
+      began + std::min<Duration>(kPauseFactor * (std::chrono::steady_clock::now() - began),
+                                 std::chrono::seconds(10));
+}
 
 void DiskRoom::Start(raft::HostSet* host, const std::vector<Loop*>& readers) {
+  MeasureDirectories();
   large_values_ = std::make_unique<LargeValues>(loop_, readers, &worker_, databases_);
   reclaimer_ = std::make_unique<Reclaimer>(loop_, &worker_, databases_->log(), databases_->engine(),
                                            databases_->disk(), databases_->marks().floor_bytes);
   watch_ = std::make_unique<shard::DiskWatch>(
-      loop_, host, databases_->disk(), databases_->marks(),
+      loop_, &meter_, host, databases_->disk(), databases_->marks(),
       [this](bool low) { low ? reclaimer_->Want() : reclaimer_->Rest(); });
 }
 
 void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
+  if (std::chrono::steady_clock::now() >= next_measurement_.load()) {
+    next_measurement_ = std::chrono::steady_clock::time_point::max();
+    meter_.Run(MakeJob([this] { MeasureDirectories(); }));
+  }
   cache_release_.Watch();
   int64_t spare_bytes = guard().state() == DiskState::kOk ? BytesToSpare() : 0;
   log_buffer_.Watch(replicated, spare_bytes);
@@ -37,10 +55,11 @@ void DiskRoom::StopWorker() {
   raft::Hurry hurry;
   CancelCompactions(databases_->log(), databases_->engine());
   worker_.Stop();
+  meter_.Stop();
 }
 
 int64_t DiskRoom::BytesToSpare() const {
-  auto free = static_cast<int64_t>(std::min<uint64_t>(databases_->disk()->FreeBytes(), INT64_MAX));
+  auto free = static_cast<int64_t>(std::min<uint64_t>(guard().free_bytes(), INT64_MAX));
   return free - static_cast<int64_t>(guard().needed_bytes());
 }
 
@@ -55,8 +74,8 @@ raft::DiskPressure DiskRoom::Pressure(uint32_t cluster_version) const {
 }
 
 node::DiskSpace DiskRoom::Space() const {
-  bool low = watch_ != nullptr && guard().state() != DiskState::kOk;
-  return {databases_->disk()->FreeBytes(), databases_->disk()->SizeBytes(), low};
+  if (watch_ == nullptr) return {};
+  return {guard().free_bytes(), guard().size_bytes(), guard().state() != DiskState::kOk};
 }
 
 void DiskRoom::Fill(v1::StatusResponse* out) const {
@@ -79,8 +98,7 @@ void DiskRoom::Collect(service::Metrics* metrics) const {
   set("kvd_disk_promised_bytes",
       "Upper bound of the bytes that commands in progress and compactions have yet to write",
       guard().promised_bytes());
-  set("kvd_disk_reserve_bytes", "Bytes held by the file RESERVE",
-      databases_->disk()->ReserveBytes());
+  set("kvd_disk_reserve_bytes", "Bytes held by the file RESERVE", guard().reserve_bytes());
 }
 
 void DiskRoom::CompactErased(GroupId group) {

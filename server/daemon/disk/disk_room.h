@@ -2,6 +2,8 @@
 // docs/internals/disk-space.md. Lives on the loop of the host that it is started with.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -22,8 +24,8 @@ namespace kvd::server {
 
 class DiskRoom {
  public:
-  // `loop` and `databases`, which are open, outlive it.
-  DiskRoom(Loop* loop, Databases* databases);
+  // All arguments outlive it. The databases are open.
+  DiskRoom(Loop* loop, Databases* databases, const DataDirectory* directory);
 
   // `readers`: the loops that read the state.
   void Start(raft::HostSet* host, const std::vector<Loop*>& readers);
@@ -38,10 +40,13 @@ class DiskRoom {
 
   // From Start to Stop.
   const storage::DiskGuard& guard() const { return watch_->guard(); }
-  // Free bytes, read now, beyond those at which data would be refused; negative if there are fewer.
+  // Free bytes beyond those at which data would be refused; negative if there are fewer.
   // From Start to Stop.
   int64_t BytesToSpare() const;
   raft::DiskPressure Pressure(uint32_t cluster_version) const;
+  // The sizes of the directories of both databases, which are measured about once a second.
+  uint64_t data_bytes() const { return data_bytes_; }
+  uint64_t log_bytes() const { return log_bytes_; }
   // For the controller.
   node::DiskSpace Space() const;
   // From Start to Stop.
@@ -52,8 +57,17 @@ class DiskRoom {
   void CompactErased(GroupId group);
 
  private:
+  // Waits for the disk.
+  void MeasureDirectories();
+
   Loop* const loop_;
   Databases* const databases_;
+  const DataDirectory* const directory_;
+  std::atomic<uint64_t> data_bytes_ = 0;
+  std::atomic<uint64_t> log_bytes_ = 0;
+  // The loop sets the maximum while a measurement is in progress.
+  std::atomic<std::chrono::steady_clock::time_point> next_measurement_{};
+  ThreadWorker meter_;  // `worker_` may compact for minutes
   ThreadWorker worker_;
   CacheRelease cache_release_{&worker_, databases_};
   LogBuffer log_buffer_{&worker_, databases_};

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/daemon/identity/ending.h"
 
 namespace kvd::server {
@@ -48,6 +49,7 @@ StateRebuild::StateRebuild(Loop* loop, raft::HostSet* host, Worker* worker, Opti
 }
 
 void StateRebuild::GoOut(const std::string& damage) const {
+  MayWaitForDisk nothing_is_served_any_more;
   absl::Status noted = files_.Condemn(damage);
   if (noted.ok()) {
     spdlog::error("restarting without the corrupt state: {}", damage);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/daemon/identity/ending.h"
 
 namespace kvd::server {
@@ -41,6 +42,8 @@ void IdentityWatch::EndRemoved() const {
 // store joins anew in their place.
 void IdentityWatch::GiveUpOldCopy(uint64_t log_count) const {
   if (stopped_) return;
+  MayWaitForDisk nothing_is_served_any_more;
+  environment_.writer->Stop();
   absl::Status given_up = environment_.files->GiveUpReplicas(
       absl::StrCat("it is an old copy of the store's data: its Raft log had ",
                    environment_.log->LogCount(), " syncs, but other stores have seen ", log_count));

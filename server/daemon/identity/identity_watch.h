@@ -11,7 +11,7 @@
 #include "proto/foundation/runtime/loop.h"
 #include "raft/log/rocks/rocks_log_store.h"
 #include "raft/transport/grpc/grpc_transport.h"
-#include "server/daemon/identity/store_files.h"
+#include "server/daemon/identity/file_writer.h"
 #include "server/node/node.h"
 
 namespace kvd::server {
@@ -21,6 +21,7 @@ class IdentityWatch {
   struct Environment {
     Loop* loop;
     StoreFiles* files;
+    FileWriter* writer;
     const raft::RocksLogStore* log;
     node::Node* node;
     raft::GrpcTransport* transport;

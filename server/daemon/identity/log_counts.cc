@@ -1,9 +1,5 @@
 #include "server/daemon/identity/log_counts.h"
 
-#include <spdlog/spdlog.h>
-
-#include <functional>
-#include <memory>
 #include <utility>
 
 #include "server/datadir/number_file.h"
@@ -15,8 +11,8 @@ constexpr char kCounts[] = "COUNTS";
 
 }  // namespace
 
-LogCounts::LogCounts(Loop* loop, std::string directory, raft::StoreCopies* copies)
-    : loop_(loop), directory_(std::move(directory)), copies_(copies) {
+LogCounts::LogCounts(FileWriter* writer, std::string directory, raft::StoreCopies* copies)
+    : writer_(writer), directory_(std::move(directory)), copies_(copies) {
   for (const auto& row : ReadNumbers(directory_, kCounts, 3))
     kept_[StoreId(row[0])] = {row[1], row[2]};
   copies_->Remember(kept_);
@@ -29,14 +25,11 @@ void LogCounts::Keep() {
   NumberRows rows;
   for (const auto& [store, last] : counts)
     rows.push_back({store.value(), last.log_count, last.life});
-  worker_.Run(MakeJob([this, directory = directory_, rows = std::move(rows), counts] {
-    absl::Status written = WriteNumbers(directory, kCounts, rows);
-    if (!written.ok()) spdlog::error("{}", std::string(written.message()));
-    loop_->Post([this, counts] {
-      writing_ = false;
-      kept_ = counts;
-    });
-  }));
+  writer_->Write([directory = directory_, rows] { return WriteNumbers(directory, kCounts, rows); },
+                 [this, counts](bool /*written*/) {
+                   writing_ = false;
+                   kept_ = counts;
+                 });
 }
 
 }  // namespace kvd::server

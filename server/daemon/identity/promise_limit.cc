@@ -38,19 +38,18 @@ PromiseLimit::PromiseLimit(std::string directory, uint64_t election_timeout_ms, 
 }
 
 absl::Status PromiseLimit::Raise() {
-  return needed_ms_ > recorded_ms_ ? Record() : absl::OkStatus();
-}
-
-void PromiseLimit::MaybeLower(MonotonicTime now) {
-  if (needed_ms_ >= recorded_ms_ || now < earlier_promises_end_) return;
-  // After a failure, the next start only waits longer than necessary.
-  if (absl::Status written = Record(); !written.ok())
-    spdlog::warn("{}", std::string(written.message()));
-}
-
-absl::Status PromiseLimit::Record() {
+  if (needed_ms_ <= recorded_ms_) return absl::OkStatus();
   recorded_ms_ = needed_ms_;
   return WriteNumbers(directory_, kPromiseFile, {{needed_ms_}});
+}
+
+void PromiseLimit::MaybeLower(MonotonicTime now, FileWriter* writer) {
+  if (needed_ms_ >= recorded_ms_ || now < earlier_promises_end_) return;
+  recorded_ms_ = needed_ms_;
+  // After a failure, the next start only waits longer than necessary.
+  writer->Write([directory = directory_,
+                 ms = needed_ms_] { return WriteNumbers(directory, kPromiseFile, {{ms}}); },
+                nullptr);
 }
 
 }  // namespace kvd::server

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "proto/foundation/runtime/time.h"
+#include "server/daemon/identity/file_writer.h"
 
 namespace kvd::server {
 
@@ -19,11 +20,9 @@ class PromiseLimit {
   // Records a higher timeout. Must succeed before any replica starts.
   absl::Status Raise();
   // Records a lower timeout once the earlier promises have ended. Writes at most once.
-  void MaybeLower(MonotonicTime now);
+  void MaybeLower(MonotonicTime now, FileWriter* writer);
 
  private:
-  absl::Status Record();
-
   const std::string directory_;
   const uint64_t needed_ms_;
   uint64_t recorded_ms_;

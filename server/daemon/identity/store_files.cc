@@ -99,13 +99,6 @@ void StoreFiles::LoadPeers() {
   }
 }
 
-absl::Status StoreFiles::SavePeers(Peers now) {
-  if (peers_ && FormatPeers(*peers_) == FormatPeers(now)) return absl::OkStatus();
-  absl::Status saved = directory_->SavePeers(now);
-  if (saved.ok()) peers_ = std::move(now);
-  return saved;
-}
-
 absl::Status StoreFiles::GiveUpReplicas(const std::string& why) {
   StoreIdentity was = identity();
   if (was.state == IdentityState::kNew && peers_) {
@@ -209,7 +202,8 @@ absl::Status StoreFiles::Join() {
   identity.marked = std::max(identity.marked, identity.identity.version);
   spdlog::info("joined cluster={} as store={}", identity.cluster.value(), identity.store.value());
   // Where the others are, before anything counts on finding them.
-  absl::Status kept = SavePeers(PeersIn(*response, identity));
+  peers_ = PeersIn(*response, identity);
+  absl::Status kept = directory_->SavePeers(*peers_);
   return kept.ok() ? Save(identity) : kept;
 }
 

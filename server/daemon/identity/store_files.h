@@ -40,10 +40,10 @@ class StoreFiles {
 
   // Who else is in the cluster, as it was saved last.
   const std::optional<Peers>& peers() const { return peers_; }
-  // Durable when it returns. Writes nothing if it is known already.
-  absl::Status SavePeers(Peers now);
 
  private:
+  friend class FileWriter;
+
   StoreFiles(const ServerOptions& options, Security security,
              std::unique_ptr<DataDirectory> directory);
   void LoadPeers();

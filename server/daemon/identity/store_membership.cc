@@ -9,21 +9,15 @@
 #include <utility>
 
 namespace kvd::server {
-namespace {
 
 using shardctrler::kControllerGroup;
 
-void LogIfFailed(const absl::Status& status) {
-  if (!status.ok()) spdlog::error("{}", std::string(status.message()));
-}
-
-}  // namespace
-
-StoreMembership::StoreMembership(Loop* loop, Worker* worker, StoreFiles* files, node::Node* node,
-                                 raft::GrpcTransport* transport)
+StoreMembership::StoreMembership(Loop* loop, Worker* worker, StoreFiles* files, FileWriter* writer,
+                                 node::Node* node, raft::GrpcTransport* transport)
     : loop_(loop),
       worker_(worker),
       files_(files),
+      writer_(writer),
       node_(node),
       transport_(transport),
       holds_lost_(files->directory().HoldsLost()) {
@@ -68,31 +62,36 @@ void StoreMembership::Watch(const std::vector<GroupView>& groups) {
 
 // So that programs that do not serve the version refuse the directory.
 absl::Status StoreMembership::MarkVersion(uint32_t version) {
-  StoreIdentity identity = files_->identity();
-  identity.marked = version;
-  absl::Status saved = files_->Save(identity);
-  LogIfFailed(saved);
-  if (saved.ok()) {
-    spdlog::info("marked for cluster version {}: older releases refuse {} from now on", version,
-                 files_->path());
+  if (files_->identity().marked >= version) return absl::OkStatus();
+  if (!writer_->changes_identity()) {
+    writer_->ChangeIdentity(
+        [version](StoreIdentity& identity) { identity.marked = version; },
+        [this, version](bool written) {
+          if (!written || stopped_) return;
+          spdlog::info("marked for cluster version {}: older releases refuse {} from now on",
+                       version, files_->path());
+          node_->ReportSoon();
+        });
   }
-  return saved;
+  return absl::UnavailableError("the mark is not durable yet");
 }
 
+// A store that restarts before the write is durable learns the identity again, as a store does that
+// was down during the change.
 void StoreMembership::KeepIdentity(const ClusterIdentity& now) {
-  StoreIdentity identity = files_->identity();
-  if (identity.identity.version != now.version)
-    spdlog::info("the cluster version is now {}", now.version);
-  identity.identity = now;
   transport_->set_identity(now);
-  LogIfFailed(files_->Save(identity));
+  writer_->ChangeIdentity([now](StoreIdentity& identity) {
+    if (identity.identity.version != now.version)
+      spdlog::info("the cluster version is now {}", now.version);
+    identity.identity = now;
+  });
 }
 
 void StoreMembership::BeginCluster() {
   if (!node_->routing().shards().empty()) {
-    StoreIdentity identity = files_->identity();
-    identity.state = StoreIdentity::State::kReady;
-    return LogIfFailed(files_->Save(identity));
+    if (writer_->changes_identity()) return;
+    return writer_->ChangeIdentity(
+        [](StoreIdentity& identity) { identity.state = StoreIdentity::State::kReady; });
   }
   if (beginning_ || node_->controller() == nullptr || !node_->controller()->ready()) return;
   // Done before the process ended last.
@@ -124,7 +123,7 @@ void StoreMembership::KeepPeers(const std::vector<GroupView>& groups) {
     for (const auto& m : controller->second)
       now.members.push_back({kControllerGroup, m.replica, m.store, true});
   }
-  LogIfFailed(files_->SavePeers(std::move(now)));
+  writer_->SavePeers(now);
 }
 
 // What was set aside of a lost replica may go once others have what was lost: no group counts on
@@ -148,15 +147,22 @@ void StoreMembership::FinishRejoin() {
 }
 
 void StoreMembership::OnLostDropped(const absl::Status& dropped) {
-  dropping_ = false;
-  StoreIdentity identity = files_->identity();
-  StoreId lost = std::exchange(identity.lost, StoreId());
-  identity.rejoins = false;
-  absl::Status status = dropped.ok() ? files_->Save(identity) : dropped;
-  if (!status.ok()) return LogIfFailed(status);
-  holds_lost_ = false;
-  spdlog::info("store={} has replaced store={}; the old store's remaining files are removed",
-               identity.store.value(), lost.value());
+  if (!dropped.ok()) {
+    dropping_ = false;
+    return spdlog::error("{}", std::string(dropped.message()));
+  }
+  writer_->ChangeIdentity(
+      [](StoreIdentity& identity) {
+        identity.lost = StoreId();
+        identity.rejoins = false;
+      },
+      [this, lost = files_->identity().lost](bool written) {
+        dropping_ = false;
+        if (!written) return;
+        holds_lost_ = false;
+        spdlog::info("store={} has replaced store={}; the old store's remaining files are removed",
+                     files_->identity().store.value(), lost.value());
+      });
 }
 
 }  // namespace kvd::server

@@ -10,7 +10,7 @@
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/worker.h"
 #include "raft/transport/grpc/grpc_transport.h"
-#include "server/daemon/identity/store_files.h"
+#include "server/daemon/identity/file_writer.h"
 #include "server/daemon/monitoring/host_view.h"
 #include "server/node/node.h"
 
@@ -20,8 +20,8 @@ class StoreMembership {
  public:
   // All given outlive it. Tells the node what was known when the store ran last. Before the node
   // starts.
-  StoreMembership(Loop* loop, Worker* worker, StoreFiles* files, node::Node* node,
-                  raft::GrpcTransport* transport);
+  StoreMembership(Loop* loop, Worker* worker, StoreFiles* files, FileWriter* writer,
+                  node::Node* node, raft::GrpcTransport* transport);
 
   // The groups have been started: a store that was let in is a member from now on. Durable.
   absl::Status NoteStarted();
@@ -44,6 +44,7 @@ class StoreMembership {
   Loop* const loop_;
   Worker* const worker_;
   StoreFiles* const files_;
+  FileWriter* const writer_;
   node::Node* const node_;
   raft::GrpcTransport* const transport_;
   bool stopped_ = false;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "proto/foundation/runtime/attempt.h"
 #include "proto/foundation/runtime/running_loop.h"
 
 namespace kvd::shard {
@@ -12,11 +13,26 @@ constexpr Duration kInterval = milliseconds(100);
 constexpr Duration kIdleInterval = milliseconds(200);
 // One that is due follows the last one at once, if there is room for it.
 constexpr Duration kNextCompactionWithin = milliseconds(500);
+
+// Waits for the file system.
+storage::DiskReading ReadDisk(storage::Disk* disk, storage::DiskGuard::Action action,
+                              uint64_t reserve_bytes) {
+  using Action = storage::DiskGuard::Action;
+  // A reserve that is too large is released and created again.
+  if (action == Action::kReleaseReserve ||
+      (action == Action::kCreateReserve && disk->ReserveBytes() > reserve_bytes))
+    disk->ReleaseReserve();
+  if (action == Action::kCreateReserve) disk->CreateReserve(reserve_bytes);
+  storage::CompactionLoad compactions = disk->Compactions();
+  return {disk->FreeBytes(), disk->ReserveBytes(), 0, compactions, disk->SizeBytes()};
+}
+
 }  // namespace
 
-DiskWatch::DiskWatch(Loop* loop, raft::HostSet* host, storage::Disk* disk,
+DiskWatch::DiskWatch(Loop* loop, Worker* worker, raft::HostSet* host, storage::Disk* disk,
                      const storage::DiskMarks& marks, std::function<void(bool)> reclaim)
     : loop_(loop),
+      worker_(loop, worker),
       host_(host),
       disk_(disk),
       reclaim_(std::move(reclaim)),
@@ -24,7 +40,9 @@ DiskWatch::DiskWatch(Loop* loop, raft::HostSet* host, storage::Disk* disk,
       taken_in_elsewhere_(host->size()) {
   for (size_t i = 0; i < host_->size(); ++i)
     host_->host(i)->on_taken_in = [this, i](uint64_t bytes) { NoteTakenIn(i, bytes); };
-  Look();
+  MayWaitForDisk nobody_is_served_yet;
+  Action action = guard_.Sample(ReadDisk(disk_, Action::kNone, marks.reserve_bytes));
+  Take(ReadDisk(disk_, action, marks.reserve_bytes));
 }
 
 DiskWatch::~DiskWatch() {
@@ -37,7 +55,7 @@ DiskWatch::~DiskWatch() {
 // each has a part of what may come in before the next look.
 void DiskWatch::NoteTakenIn(size_t host, uint64_t bytes) {
   if (!IsElsewhere(loop_)) {
-    taken_in_ = true;
+    taken_in_ += bytes;
     if (guard_.NoteTakenIn(bytes)) Look();
     return;
   }
@@ -51,31 +69,40 @@ void DiskWatch::NoteTakenIn(size_t host, uint64_t bytes) {
   });
 }
 
-storage::DiskReading DiskWatch::Read() const {
-  storage::CompactionLoad compactions = disk_->Compactions();
-  return {disk_->FreeBytes(), disk_->ReserveBytes(),
-          storage::kDiskBytesPerByte * host_->UnappliedBytes(), compactions};
+uint64_t DiskWatch::PromisedBytes() const {
+  return storage::kDiskBytesPerByte * host_->UnappliedBytes();
 }
 
-void DiskWatch::Look() {
-  using Action = storage::DiskGuard::Action;
-  for (uint64_t& taken_in : taken_in_elsewhere_)
-    taken_in_ = std::exchange(taken_in, 0) != 0 || taken_in_;
-  bool idle = !taken_in_ && guard_.state() == DiskState::kOk;
-  taken_in_ = false;
-  Duration interval = idle ? kIdleInterval : kInterval;
-  timer_ = loop_->After(UntilNext(loop_->Now(), interval), [this] { Look(); });
-  Action action = guard_.Sample(Read());
-  if (action != Action::kNone) {
-    // A reserve that is too large can't be made smaller but by beginning anew.
-    bool too_large = disk_->ReserveBytes() > guard_.marks().reserve_bytes;
-    if (action == Action::kReleaseReserve || too_large) disk_->ReleaseReserve();
-    if (action == Action::kCreateReserve) disk_->CreateReserve(guard_.marks().reserve_bytes);
-    guard_.Sample(Read());
-  }
+void DiskWatch::Look(Action action) {
+  if (std::exchange(reading_, true)) return;
+  for (uint64_t& taken_in : taken_in_elsewhere_) taken_in_ += std::exchange(taken_in, 0);
+  active_ = std::exchange(taken_in_, 0) != 0;
+  auto reading = std::make_shared<storage::DiskReading>();
+  worker_.Run(
+      [reading, action, disk = disk_, reserve_bytes = guard_.marks().reserve_bytes] {
+        *reading = ReadDisk(disk, action, reserve_bytes);
+        return false;
+      },
+      [this, reading, action, promised = PromisedBytes(), alive = std::weak_ptr<bool>(alive_)] {
+        if (alive.expired()) return;
+        reading_ = false;
+        // The reading may lack any of the bytes that were accepted while it was in progress.
+        for (uint64_t& taken_in : taken_in_elsewhere_) taken_in_ += std::exchange(taken_in, 0);
+        reading->promised_bytes = promised + storage::kDiskBytesPerByte * taken_in_;
+        Action next = Take(*reading);
+        if (next != Action::kNone && action == Action::kNone) Look(next);
+      });
+}
+
+DiskWatch::Action DiskWatch::Take(const storage::DiskReading& reading) {
+  Action action = guard_.Sample(reading);
+  bool idle = !active_ && guard_.state() == DiskState::kOk;
+  timer_ =
+      loop_->After(UntilNext(loop_->Now(), idle ? kIdleInterval : kInterval), [this] { Look(); });
   disk_->LimitCompactions(guard_.compaction_bytes());
   host_->SetDisk(guard_.state());
   if (!CompactionsMakeRoom()) reclaim_(guard_.state() != DiskState::kOk);
+  return action;
 }
 
 bool DiskWatch::CompactionsMakeRoom() {

@@ -27,12 +27,15 @@ struct CompactionLoad {
   bool lags = false;
 };
 
-// The machine's side of it. Thread-safe.
+// The machine's side of it. Thread-safe. Only the two functions for compactions may be called on a
+// loop: the others wait for the file system.
 class Disk {
  public:
   virtual ~Disk() = default;
   // Bytes that may still be written. All ones if that can't be told.
   virtual uint64_t FreeBytes() const = 0;
+  // Of the whole file system; 0 if unknown.
+  virtual uint64_t SizeBytes() const = 0;
   // Bytes that the reserve holds.
   virtual uint64_t ReserveBytes() const = 0;
   virtual void ReleaseReserve() = 0;
@@ -70,6 +73,7 @@ struct DiskReading {
   // That will go although nothing more is accepted: for commands that are not in the state yet.
   uint64_t promised_bytes = 0;
   CompactionLoad compactions;
+  uint64_t size_bytes = 0;
 };
 
 class DiskGuard {
@@ -89,6 +93,8 @@ class DiskGuard {
 
   DiskState state() const { return state_; }
   uint64_t free_bytes() const { return reading_.free_bytes; }
+  uint64_t size_bytes() const { return reading_.size_bytes; }
+  uint64_t reserve_bytes() const { return reading_.reserve_bytes; }
   // For commands and compactions.
   uint64_t promised_bytes() const { return reading_.promised_bytes + reading_.compactions.bytes; }
   // Data has to wait for compactions: once they have ended there is room.

@@ -63,6 +63,7 @@ void NodeStore::OpenStates(const std::vector<raft::GroupLog>& logs) {
         });
     p.groups->SetAside(aside_);
     p.groups->keep_aside = [this](const node::SetAsideReplicas& aside) {
+      KVD_CHECK(!IsHeldUpByDisk());
       aside_ = aside;
       return absl::OkStatus();
     };
@@ -151,12 +152,21 @@ void NodeStore::Start() {
   p.verifier->on_damage = [&p](const absl::Status& damage) {
     p.rebuilder->Report(damage, shard::kVerifiedDamageDelay);
   };
-  p.disk_watch = std::make_unique<shard::DiskWatch>(
-      p.loop.get(), p.host.get(), &disk_, SimDisk::kMarks,
-      [this](bool low) { KVD_CHECK(!low || engine_.Flush().ok()); });
+  p.disk_worker = std::make_unique<SimWorker>(p.loop.get(), milliseconds(2));
+  p.disk_watch = std::make_unique<shard::DiskWatch>(p.loop.get(), p.disk_worker.get(), p.host.get(),
+                                                    &disk_, SimDisk::kMarks, [this](bool low) {
+                                                      MayWaitForDisk reclaimer;
+                                                      KVD_CHECK(!low || engine_.Flush().ok());
+                                                    });
   StartNode();
   AnswerNetwork();
   ScheduleFlush();
+}
+
+void NodeStore::PauseDisk(bool paused) {
+  log_disk_.paused = paused;
+  if (!running()) return;
+  paused ? process_->disk_worker->Hold() : process_->disk_worker->GoOn();
 }
 
 void NodeStore::StartNode() {
@@ -172,8 +182,8 @@ void NodeStore::StartNode() {
   node_options.life = id_.value() << 32 | starts_;
   node_options.count_at_start = log_disk_.count;
   node_options.disk_space = [this] {
-    bool low = process_->disk_watch->guard().state() != DiskState::kOk;
-    return node::DiskSpace{disk_.FreeBytes(), SimDisk::kBytes, low};
+    const storage::DiskGuard& guard = process_->disk_watch->guard();
+    return node::DiskSpace{guard.free_bytes(), guard.size_bytes(), guard.state() != DiskState::kOk};
   };
   std::vector<service::Forwarder*> forwarders;
   for (auto& forwarder : p.forwarders) forwarders.push_back(forwarder.get());
@@ -190,8 +200,12 @@ void NodeStore::StartNode() {
   }
   p.node->Remember(known_);
   p.node->mark_version = [this](uint32_t version) {
-    marked_version_ = version;
-    return absl::OkStatus();
+    if (marked_version_ >= version) return absl::OkStatus();
+    process_->disk_worker->Run(MakeJob([this, version] {
+      marked_version_ = std::max(marked_version_, version);
+      process_->loop->Post([this] { process_->node->ReportSoon(); });
+    }));
+    return absl::UnavailableError("the mark is not durable yet");
   };
   p.node->copies()->Remember(counts_);
   p.node->on_old_copy = [this](uint64_t) {

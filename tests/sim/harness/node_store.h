@@ -45,6 +45,7 @@ struct NodeProcess {
   std::unique_ptr<SnapshotWorkers> snapshot_workers;
   std::unique_ptr<shard::Verifier> verifier;
   std::unique_ptr<shard::Rebuilder> rebuilder;
+  std::unique_ptr<SimWorker> disk_worker;
   std::unique_ptr<shard::DiskWatch> disk_watch;
   std::unique_ptr<node::Groups> groups;
   std::unique_ptr<SimJobs> jobs;
@@ -135,7 +136,7 @@ class NodeStore {
   uint64_t nonce() const { return options_.node.nonce; }
   const LogDisk& log_disk() const { return log_disk_; }
   void SlowDisk(Duration each_sync) { log_disk_.slowed = each_sync; }
-  void PauseDisk(bool paused) { log_disk_.paused = paused; }
+  void PauseDisk(bool paused);
   SimDisk& disk() { return disk_; }
   SimJobDisk& job_disk() { return job_disk_; }
   NodeProcess& process() { return *process_; }

@@ -57,7 +57,23 @@ void SimWorker::Next() {
   });
 }
 
+uint64_t SimDisk::FreeBytes() const {
+  KVD_CHECK(!IsHeldUpByDisk());
+  return free_;
+}
+
+uint64_t SimDisk::ReserveBytes() const {
+  KVD_CHECK(!IsHeldUpByDisk());
+  return reserve_;
+}
+
+void SimDisk::ReleaseReserve() {
+  KVD_CHECK(!IsHeldUpByDisk());
+  free_ += std::exchange(reserve_, 0);
+}
+
 bool SimDisk::CreateReserve(uint64_t bytes) {
+  KVD_CHECK(!IsHeldUpByDisk());
   if (free_ < bytes) return false;
   free_ -= bytes - std::exchange(reserve_, bytes);
   return true;
@@ -143,9 +159,12 @@ void SimStore::Start() {
   p.verifier->on_damage = [&p](const absl::Status& damage) {
     p.rebuilder->Report(damage, shard::kVerifiedDamageDelay);
   };
-  p.disk_watch = std::make_unique<shard::DiskWatch>(
-      p.loop.get(), p.host.get(), &disk_, SimDisk::kMarks,
-      [this](bool low) { KVD_CHECK(!low || engine_.Flush().ok()); });
+  p.disk_worker = std::make_unique<SimWorker>(p.loop.get(), milliseconds(2));
+  p.disk_watch = std::make_unique<shard::DiskWatch>(p.loop.get(), p.disk_worker.get(), p.host.get(),
+                                                    &disk_, SimDisk::kMarks, [this](bool low) {
+                                                      MayWaitForDisk reclaimer;
+                                                      KVD_CHECK(!low || engine_.Flush().ok());
+                                                    });
   p.group->Attach(p.loop.get(), p.host->HostOf(kGroup), p.verifier.get(), p.rebuilder.get(),
                   &p.disk_watch->guard(), p.disk_reader.get());
   absl::Status started = p.host->HostOf(kGroup)->StartGroup((*logs)[0], p.group.get());

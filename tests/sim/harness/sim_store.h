@@ -80,15 +80,16 @@ struct SnapshotWorkers {
   }
 };
 
-// A disk of which only its free bytes matter.
+// A disk of which only its free bytes matter. A call from a loop fails the simulation.
 class SimDisk : public storage::Disk {
  public:
   static constexpr storage::DiskMarks kMarks{500'000, 300'000, 200'000};
   static constexpr uint64_t kBytes = 1'000'000'000;
 
-  uint64_t FreeBytes() const override { return free_; }
-  uint64_t ReserveBytes() const override { return reserve_; }
-  void ReleaseReserve() override { free_ += std::exchange(reserve_, 0); }
+  uint64_t FreeBytes() const override;
+  uint64_t SizeBytes() const override { return kBytes; }
+  uint64_t ReserveBytes() const override;
+  void ReleaseReserve() override;
   bool CreateReserve(uint64_t bytes) override;
   // Other programs fill the disk, or make room.
   void SetFreeBytes(uint64_t bytes) { free_ = bytes; }
@@ -110,6 +111,7 @@ struct Process {
   std::unique_ptr<SnapshotWorkers> snapshot_workers;
   std::unique_ptr<shard::Verifier> verifier;
   std::unique_ptr<shard::Rebuilder> rebuilder;
+  std::unique_ptr<SimWorker> disk_worker;
   std::unique_ptr<shard::DiskWatch> disk_watch;
   std::unique_ptr<shard::DataGroup> group;
   std::unique_ptr<LoneRouter> router;

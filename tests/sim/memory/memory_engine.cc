@@ -257,6 +257,7 @@ void MemoryEngine::DeleteRange(std::string_view begin, std::string_view end) {
 }
 
 absl::Status MemoryEngine::Write(WriteBatch& batch) {
+  KVD_CHECK_MSG(!stalled_ || !IsHeldUpByDisk(), "a loop writes to a stalled engine");
   if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
   for (Operation& op : std::exchange(static_cast<MemoryBatch&>(batch).operations, {})) {
     switch (op.kind) {
@@ -277,6 +278,7 @@ absl::StatusOr<std::optional<std::string>> MemoryEngine::GetPersisted(std::strin
 }
 
 absl::Status MemoryEngine::Flush() {
+  KVD_CHECK(!IsHeldUpByDisk());
   undo_.clear();
   return absl::OkStatus();
 }
@@ -287,6 +289,7 @@ absl::StatusOr<std::unique_ptr<Staging>> MemoryEngine::NewStaging(std::string_vi
 }
 
 absl::Status MemoryEngine::MakeWay(Staging* staging) {
+  KVD_CHECK(!IsHeldUpByDisk());
   if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
   auto& staged = static_cast<MemoryStaging&>(*staging);
   // As the real engine: all that is in memory is flushed with it.
@@ -298,6 +301,7 @@ absl::Status MemoryEngine::MakeWay(Staging* staging) {
 }
 
 absl::Status MemoryEngine::Ingest(std::unique_ptr<Staging> staging) {
+  KVD_CHECK(!IsHeldUpByDisk());
   auto& staged = static_cast<MemoryStaging&>(*staging);
   absl::Status status = staged.way_made ? absl::OkStatus() : MakeWay(&staged);
   if (!status.ok()) return status;
@@ -312,6 +316,7 @@ absl::StatusOr<std::unique_ptr<Staging>> MemoryEngine::NewAddition() { return Ne
 
 // As in RocksDB, the pairs are durable before earlier writes are, unless those overlap them.
 absl::Status MemoryEngine::IngestAddition(std::unique_ptr<Staging> addition) {
+  KVD_CHECK(!IsHeldUpByDisk());
   if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
   auto& pairs = static_cast<MemoryStaging&>(*addition).pairs;
   KVD_CHECK(!pairs.empty());

@@ -8,7 +8,7 @@
 
 namespace kvd::sim {
 
-// A store's disk is slow, full or does not keep up with flushes, for a while.
+// A store's disk is slow, paused, full or does not keep up with flushes, for a while.
 void World::ScheduleDisk() {
   scheduler_.After(milliseconds(disk_random_.Between(100, 3000)), [this] {
     if (!faulting_) return;
@@ -17,7 +17,15 @@ void World::ScheduleDisk() {
     if (store.lost()) return;
     auto pick = disk_random_.Below(100);
     auto lasts = milliseconds(disk_random_.Between(200, 4000));
-    if (pick < 40) {
+    if (pick < 15) {
+      ++report_.disks_paused;
+      bool all = disk_random_.Chance(0.3);
+      for (auto& [id, other] : stores_) {
+        if (!all && other.get() != &store) continue;
+        other->PauseDisk(true);
+        scheduler_.After(lasts, [paused = other.get()] { paused->PauseDisk(false); });
+      }
+    } else if (pick < 45) {
       ++report_.disks_slow;
       store.SlowDisk(milliseconds(disk_random_.Between(20, 400)));
       scheduler_.After(lasts, [&store] { store.SlowDisk(Duration::zero()); });

@@ -136,6 +136,7 @@ void World::Heal() {
     store->engine().SetStalled(false);
     store->disk().SetFreeBytes(SimDisk::kBytes);
     store->SlowDisk(Duration::zero());
+    store->PauseDisk(false);
     if (!store->running() && !store->lost()) store->Start();
   }
 }

@@ -27,6 +27,7 @@ constexpr WorldCounter kCounters[] = {
     {"times that all clocks were ahead", &WorldReport::clocks_ahead},
     {"worlds with clocks adrift", &WorldReport::clocks_adrift},
     {"slow disks", &WorldReport::disks_slow},
+    {"paused disks", &WorldReport::disks_paused},
     {"full disks", &WorldReport::disks_filled},
     {"engines stalled", &WorldReport::engines_stalled},
     {"states lost", &WorldReport::states_lost},

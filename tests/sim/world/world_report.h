@@ -24,6 +24,7 @@ struct WorldReport {
   uint64_t clocks_ahead = 0;   // all at once, by an hour, for a while
   uint64_t clocks_adrift = 0;  // seeds whose clocks drift further than leases allow for
   uint64_t disks_slow = 0;
+  uint64_t disks_paused = 0;
   uint64_t disks_filled = 0;
   uint64_t engines_stalled = 0;
   uint64_t states_lost = 0;
