@@ -178,8 +178,9 @@ absl::Status Core::TransferLeadership(MonotonicTime now, ReplicaId target) {
   CloseEntry();  // the target must receive every accepted command
   transfer_target_ = target;
   transfer_deadline_ = now_ + options_.election_timeout_min;
-  // An entry ends the read leases in one round trip.
-  if (!granted_read_leases_.empty()) AppendAsLeader(EntryType::kEmpty, "");
+  // The target must sync this entry first: with a paused disk it could not make its vote durable,
+  // and would depose the leader later. The entry also ends the read leases in one round trip.
+  AppendAsLeader(EntryType::kEmpty, "");
   MaybeFinishTransfer(target, it->second);
   if (transfer_target_) MaybeSendAppend(target, it->second, /*send_empty=*/true);
   return absl::OkStatus();

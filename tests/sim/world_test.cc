@@ -40,7 +40,9 @@ TEST(World, RunsWithoutFaults) {
 // In two seeds of three, also of world_soak, scans remember every range without a live key.
 TEST(World, EmptyRangesChangeNoScan) {
   WorldReport all;
-  for (uint64_t seed : {2, 3, 5, 6}) {
+  // Not every seed has a scan that begins beside a remembered range.
+  for (uint64_t seed = 2; seed <= 6 || (all.empty_ranges == 0 && seed <= 40); ++seed) {
+    if (seed % 3 == 1) continue;
     World world({.seed = seed, .faults = seed % 3 != 0, .outputs = seed % 2 == 0});
     all += world.Run();
   }

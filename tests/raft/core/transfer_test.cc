@@ -25,6 +25,13 @@ class Transfer : public testing::Test {
     term_ = h_.core(1).term();
     EXPECT_TRUE(h_.core(1).TransferLeadership(h_.now(), ReplicaId(3)).ok());
     h_.Drain();
+    for (auto [from, to] : {std::pair(1U, 3U), {3U, 1U}}) {
+      for (const Message& m : h_.network()) {
+        if (m.from == ReplicaId(from) && m.to == ReplicaId(to)) h_.core(to).Step(h_.now(), m);
+      }
+      std::erase_if(h_.network(), [to](const Message& m) { return m.to == ReplicaId(to); });
+      h_.Drain();
+    }
   }
 
   // Takes such a message out of the network.
@@ -62,6 +69,21 @@ TEST(TransferWithRounds, DoesNotWaitForTheLeadersDisk) {
   ASSERT_TRUE(h.core(1).TransferLeadership(h.now(), ReplicaId(3)).ok());
   h.Stabilize();
   EXPECT_TRUE(h.core(3).IsLeader());
+}
+
+TEST(TransferToAPausedDisk, DoesNotDeposeTheLeader) {
+  Harness h(3);
+  h.Campaign(1);
+  h.Elapse(milliseconds(500));
+  Term term = h.core(1).term();
+  h.node(3).disk_stopped = true;
+  ASSERT_TRUE(h.core(1).TransferLeadership(h.now(), ReplicaId(3)).ok());
+  h.Elapse(milliseconds(3000));
+  EXPECT_EQ(h.core(3).term(), term);
+  h.node(3).disk_stopped = false;
+  h.Elapse(milliseconds(3000));
+  EXPECT_TRUE(h.core(1).IsLeader());
+  EXPECT_EQ(h.core(1).term(), term);
 }
 
 TEST_F(Transfer, TimeoutNowOfLongAgoIsNotObeyed) {

@@ -79,9 +79,11 @@ TEST_P(Leases, AreNotKeptAliveByAFormerLeader) {
   // The transfer needs the acknowledgement of the slower follower too.
   world_.Elapse(milliseconds(200));
   NodeStore* former = world_.Leader(records_);
-  // It does not hear that another one leads.
-  for (uint64_t store : {7, 8, 9}) world_.network().Cut(store, former->id().value());
+  const raft::Core& core = former->process().host->core(records_);
   HandOver(former);
+  // After it has sent TimeoutNow, it does not hear that another one leads.
+  ASSERT_TRUE(world_.Await([&] { return !core.HoldsLease(former->process().loop->Now()); }));
+  for (uint64_t store : {7, 8, 9}) world_.network().Cut(store, former->id().value());
   ASSERT_TRUE(world_.Await([&] { return world_.Leader(records_) != former; }));
   ASSERT_TRUE(former->process().host->core(records_).IsLeader());
   auto answered = std::make_shared<bool>(false);
