@@ -31,6 +31,13 @@ TEST(MachineLimits, TheLowestOnTheWayUpCounts) {
   EXPECT_EQ(limits.memory_bytes, 4096U);
 }
 
+TEST(MachineLimits, MemoryHighCountsAsALimit) {
+  EXPECT_EQ(LimitsWith("0::/a", {{"a/memory.max", "8192"}, {"a/memory.high", "4096"}}).memory_bytes,
+            4096U);
+  EXPECT_EQ(LimitsWith("0::/a", {{"a/memory.max", "8192"}, {"a/memory.high", "max"}}).memory_bytes,
+            8192U);
+}
+
 TEST(MachineLimits, Version1InAContainer) {
   MachineLimits limits = LimitsWith("4:memory:/host/id\n3:cpu,cpuacct:/host/id",
                                     {{"cpu,cpuacct/cpu.cfs_quota_us", "50000"},

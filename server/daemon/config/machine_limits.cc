@@ -15,12 +15,13 @@ namespace {
 
 // "max", -1 and a missing file leave no positive number: no limit.
 void LowerBy(const std::filesystem::path& group, MachineLimits* limits) {
-  int64_t quota = 0, period = 0, memory = 0;
+  int64_t quota = 0, period = 0, memory = 0, memory_high = 0;
   std::ifstream(group / "cpu.max") >> quota >> period;
   std::ifstream(group / "cpu.cfs_quota_us") >> quota;
   std::ifstream(group / "cpu.cfs_period_us") >> period;
   std::ifstream(group / "memory.max") >> memory;
   std::ifstream(group / "memory.limit_in_bytes") >> memory;
+  std::ifstream(group / "memory.high") >> memory_high;
   if (quota > 0 && period > 0) {
     limits->quota_cores =
         std::min(limits->quota_cores, static_cast<double>(quota) / static_cast<double>(period));
@@ -28,8 +29,11 @@ void LowerBy(const std::filesystem::path& group, MachineLimits* limits) {
     limits->cores =
         static_cast<uint32_t>(std::min<int64_t>(limits->cores, (quota - 1) / period + 1));
   }
-  if (memory > 0)
-    limits->memory_bytes = std::min(limits->memory_bytes, static_cast<uint64_t>(memory));
+  // Above memory.high, the kernel stalls each allocation.
+  for (int64_t limit : {memory, memory_high}) {
+    if (limit > 0)
+      limits->memory_bytes = std::min(limits->memory_bytes, static_cast<uint64_t>(limit));
+  }
 }
 
 }  // namespace
