@@ -1,7 +1,9 @@
 #include "raft/rocks/table_files.h"
 
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -24,18 +26,30 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-// An open file, for as long as anybody reads it.
+// An open file, for as long as anybody reads it. It is opened before its first read.
 class OpenFile : public PieceSource {
  public:
-  OpenFile(int fd, std::string name) : fd_(fd), name_(std::move(name)) {}
-  ~OpenFile() override { close(fd_); }
+  explicit OpenFile(std::string name) : name_(std::move(name)) {}
+  ~OpenFile() override {
+    if (fd_ >= 0) close(fd_);
+  }
   OpenFile(const OpenFile&) = delete;
   OpenFile& operator=(const OpenFile&) = delete;
 
   int fd() const { return fd_; }
   const std::string& name() const { return name_; }
 
+  // Waits for the disk. Both return whether the file is open.
+  bool Open() const { return fd_ >= 0 || Adopt(open(name_.c_str(), O_RDONLY | O_CLOEXEC)); }
+  // Succeeds only if the kernel has cached the whole path, and needs Linux 5.12.
+  bool OpenCached() const {
+    open_how how = {.flags = O_RDONLY | O_CLOEXEC, .mode = 0, .resolve = RESOLVE_CACHED};
+    return fd_ >= 0 ||
+           Adopt(static_cast<int>(syscall(SYS_openat2, AT_FDCWD, name_.c_str(), &how, sizeof how)));
+  }
+
   int ReadPiece(uint64_t offset, size_t bytes, std::string* out) const override {
+    if (!Open()) return errno;
     out->resize(bytes);
     size_t read = 0;
     int error = ReadInto(offset, bytes, out->data(), &read);
@@ -65,6 +79,11 @@ class OpenFile : public PieceSource {
   }
 
  private:
+  bool Adopt(int fd) const {
+    if (int none = -1; fd >= 0 && !fd_.compare_exchange_strong(none, fd)) close(fd);
+    return fd >= 0;
+  }
+
   // RocksDB disables the kernel's readahead. A large piece that continues the previous one belongs
   // to a long scan, so the disk reads on while the loop processes it.
   void ReadAheadOf(uint64_t offset, size_t bytes) const {
@@ -75,7 +94,7 @@ class OpenFile : public PieceSource {
     (void)posix_fadvise(fd_, static_cast<off_t>(offset + bytes), kAheadBytes, POSIX_FADV_WILLNEED);
   }
 
-  const int fd_;
+  mutable std::atomic<int> fd_ = -1;
   const std::string name_;
   mutable std::atomic<uint64_t> last_large_offset_ = UINT64_MAX;
 };
@@ -158,34 +177,59 @@ class TableFileSystem : public rocksdb::FileSystemWrapper {
   IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext* dbg) override {
-    int fd = open(name.c_str(), O_RDONLY | O_CLOEXEC);
-    // It knows how to say why.
-    if (fd < 0) return target()->NewRandomAccessFile(name, options, file, dbg);
-    std::shared_ptr<const OpenFile> opened = std::make_shared<OpenFile>(fd, name);
-    if (Attempt::Current() != nullptr) opened = Share(std::move(opened));
+    std::shared_ptr<const OpenFile> opened;
+    if (Attempt::Current() != nullptr) {
+      if (IOStatus status = OpenInAttempt(name, &opened); !status.ok()) return status;
+    } else if (opened = std::make_shared<OpenFile>(name); !opened->Open()) {
+      // It knows how to say why.
+      return target()->NewRandomAccessFile(name, options, file, dbg);
+    }
     *file = std::make_unique<TableFile>(std::move(opened), reads_);
     return IOStatus::OK();
   }
 
+  IOStatus GetFileSize(const std::string& name, const IOOptions& options, uint64_t* size,
+                       IODebugContext* dbg) override {
+    if (Attempt::Current() == nullptr) return target()->GetFileSize(name, options, size, dbg);
+    std::shared_ptr<const OpenFile> opened;
+    if (IOStatus status = OpenInAttempt(name, &opened); !status.ok()) return status;
+    struct stat found = {};
+    if (fstat(opened->fd(), &found) != 0) return IOStatus::IOError(name, std::strerror(errno));
+    *size = static_cast<uint64_t>(found.st_size);
+    return IOStatus::OK();
+  }
+
  private:
+  // If opening could wait for the disk, the fetch of the file's first byte opens it.
+  IOStatus OpenInAttempt(const std::string& name, std::shared_ptr<const OpenFile>* file) {
+    *file = Share(name);
+    if ((*file)->OpenCached()) return IOStatus::OK();
+    const Pieces::Piece* failed = Attempt::Current()->Find(file->get(), 0, 1);
+    if (failed == nullptr) {
+      Attempt::Current()->Miss(*file, 0, 1);
+      return rocksdb::status_to_io_status(rocksdb::Status::Incomplete("not in memory"));
+    }
+    std::string what = absl::StrCat("opening ", name);
+    return failed->error == ENOENT ? IOStatus::PathNotFound(what, std::strerror(ENOENT))
+                                   : IOStatus::IOError(what, std::strerror(failed->error));
+  }
+
   // RocksDB opens a blob file at its first read, and closes it again if the header is not in
   // memory. The next attempt must get the same OpenFile, or it would not find the pieces fetched
-  // for it.
-  std::shared_ptr<const OpenFile> Share(std::shared_ptr<const OpenFile> opened) {
-    struct stat found = {};
-    if (fstat(opened->fd(), &found) != 0) return opened;
+  // for it. A database never reuses a name.
+  std::shared_ptr<const OpenFile> Share(const std::string& name) {
     MutexLock lock(&mutex_);
     std::erase_if(shared_, [](const auto& entry) { return entry.second.expired(); });
-    std::weak_ptr<const OpenFile>& known = shared_[{found.st_dev, found.st_ino}];
-    if (auto earlier = known.lock()) return earlier;
-    known = opened;
-    return opened;
+    std::weak_ptr<const OpenFile>& known = shared_[name];
+    std::shared_ptr<const OpenFile> file = known.lock();
+    if (file == nullptr) known = file = std::make_shared<OpenFile>(name);
+    return file;
   }
 
   const std::shared_ptr<LoopReads> reads_;
   Mutex mutex_;
   // The files that were opened in attempts.
-  std::map<std::pair<dev_t, ino_t>, std::weak_ptr<const OpenFile>> shared_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::weak_ptr<const OpenFile>> shared_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace

@@ -83,8 +83,7 @@ void ServedKeyspaces::Listen(Served* served) const {
   if (port > UINT16_MAX) {
     status = absl::InvalidArgumentError("it is above 65535");
   } else if (port != served->port) {
-    HostPort address{e_.listen.host, static_cast<uint16_t>(port)};
-    status = e_.listener->AddKeyspacePort(spec.name, address.ToString());
+    status = e_.listener->AddKeyspacePort(spec.name, static_cast<uint16_t>(port));
   }
   if (status.ok()) {
     served->port = port;

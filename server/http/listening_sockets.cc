@@ -90,6 +90,27 @@ absl::StatusOr<std::vector<int>> ListenOn(const std::string& address) {
   return absl::UnavailableError(WithRemedy(why));
 }
 
+absl::StatusOr<std::vector<int>> ListenBeside(const std::vector<int>& sockets, uint16_t port) {
+  std::vector<int> added;
+  for (int known : sockets) {
+    sockaddr_in6 address = {};  // large enough for IPv4 too, whose port has the same offset
+    addrinfo at = {.ai_socktype = SOCK_STREAM,
+                   .ai_addrlen = sizeof address,
+                   .ai_addr = reinterpret_cast<sockaddr*>(&address)};
+    bool found = getsockname(known, at.ai_addr, &at.ai_addrlen) == 0;
+    at.ai_family = address.sin6_family;
+    address.sin6_port = htons(port);
+    int fd = found ? ListenOnOne(at) : -1;
+    if (fd < 0) {
+      std::string why = WithRemedy(errno);
+      for (int opened : added) close(opened);
+      return absl::UnavailableError(why);
+    }
+    added.push_back(fd);
+  }
+  return added;
+}
+
 void TurnAway(int connection) {
   // Without lingering the client gets a reset, which ends its attempt; an end of the stream would
   // look like a server that has nothing to say.

@@ -1,6 +1,7 @@
 // Sockets that listen on a HOST:PORT.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,8 @@ namespace kvd::service {
 // The caller closes them. The error says why there are none and what helps, and names neither flag
 // nor address.
 absl::StatusOr<std::vector<int>> ListenOn(const std::string& address);
+// The same for another port on the addresses of these sockets. It asks no name server.
+absl::StatusOr<std::vector<int>> ListenBeside(const std::vector<int>& sockets, uint16_t port);
 
 // Closes a connection such that its client sees at once that nobody serves it.
 void TurnAway(int connection);

@@ -17,6 +17,7 @@
 #include "raft/log/rocks/rocks_log_store.h"
 #include "raft/log/rocks/side_file.h"
 #include "raft/log/rocks/wal_tail.h"
+#include "raft/rocks/info_log.h"
 #include "raft/rocks/open_database.h"
 
 namespace kvd::raft {
@@ -124,7 +125,9 @@ class Opener {
 
   rocksdb::Status OpenIn(const std::string& directory) {
     std::unique_ptr<rocksdb::DB> db;
-    rocksdb::Status status = OpenDatabaseIn(directory, options_, &db);
+    rocksdb::Options options = options_;
+    options.info_log = NewInfoLog(directory, options);
+    rocksdb::Status status = OpenDatabaseIn(directory, options, &db);
     opened_.db = std::move(db);
     return status;
   }

@@ -7,6 +7,7 @@
 #include "server/cluster/controller/controller_health.h"
 #include "server/cluster/controller/operator_gate.h"
 #include "server/cluster/controller/routing_answer.h"
+#include "server/cluster/routing/record_read.h"
 
 namespace kvd::node {
 
@@ -22,12 +23,10 @@ void ControllerDesk::Handle(const wire::StoreRequest& request, const Done& done)
   switch (request.request_case()) {
     case Case::kListStores: ListStores(request.list_stores(), out.mutable_list_stores()); break;
     case Case::kListGroups: ListGroups(out.mutable_list_groups()); break;
-    case Case::kQuery: status = Query(request.query(), out.mutable_query()); break;
+    case Case::kQuery:
+    case Case::kListConfigs: return ReadConfigs(request, done);
     case Case::kDescribeShard:
       status = DescribeShard(request.describe_shard(), out.mutable_describe_shard());
-      break;
-    case Case::kListConfigs:
-      status = ListConfigs(request.list_configs(), out.mutable_list_configs());
       break;
     case Case::kListOperations:
       status = ListOperations(request.list_operations(), out.mutable_list_operations());
@@ -60,6 +59,21 @@ void ControllerDesk::Handle(const wire::StoreRequest& request, const Done& done)
   }
   if (!status.ok()) return done(status);
   done(std::move(out));
+}
+
+void ControllerDesk::ReadConfigs(const wire::StoreRequest& request, const Done& done) const {
+  auto read = [this, request]() -> absl::StatusOr<wire::StoreResponse> {
+    wire::StoreResponse out;
+    absl::Status status = request.has_query()
+                              ? Query(request.query(), out.mutable_query())
+                              : ListConfigs(request.list_configs(), out.mutable_list_configs());
+    if (!status.ok()) return status;
+    return out;
+  };
+  auto may_continue = [this, alive = std::weak_ptr<bool>(alive_)] {
+    return !alive.expired() && role_->ready();
+  };
+  RespondFromRecords({group_->disk(), read, may_continue}, done);
 }
 
 void ControllerDesk::FillLoad(const shardctrler::Shard& shard, v1::QueryResponse::Load* out) const {

@@ -21,6 +21,8 @@ class ControllerDesk {
  private:
   void ListStores(const v1::ListStoresRequest& request, v1::ListStoresResponse* out) const;
   void ListGroups(v1::ListGroupsResponse* out) const;
+  // Serves Query and ListConfigs, which may read earlier configurations from the disk.
+  void ReadConfigs(const internal::v1::StoreRequest& request, const Done& done) const;
   void FillLoad(const shardctrler::Shard& shard, v1::QueryResponse::Load* out) const;
   absl::Status Query(const v1::QueryRequest& request, v1::QueryResponse* out) const;
   absl::Status Busiest(const v1::QueryRequest& request, v1::QueryResponse* out) const;
@@ -53,6 +55,7 @@ class ControllerDesk {
 
   ControllerRole* const role_;
   const shard::DataGroup* const group_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace kvd::node

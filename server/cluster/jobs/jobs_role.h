@@ -75,6 +75,7 @@ class JobsRole {
   void ListViews(const v1::ListViewsRequest& request, const StoreDone& done);
   void Cancel(const v1::CancelJobRequest& request, const StoreDone& done);
   void Output(const wire::JobOutputRequest& request, const StoreDone& done);
+  void ReadInlineResult(jobs::JobId id, const StoreDone& done);
   void Set(const v1::SetJobSettingRequest& request, const StoreDone& done);
 
   Loop* const loop_;

@@ -11,6 +11,7 @@
 #include "proto/types/error.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/jobs_role.h"
+#include "server/cluster/routing/record_read.h"
 
 namespace kvd::node {
 namespace {
@@ -232,6 +233,20 @@ void JobsRole::Cancel(const v1::CancelJobRequest& request, const StoreDone& done
                        });
 }
 
+void JobsRole::ReadInlineResult(jobs::JobId id, const StoreDone& done) {
+  auto read = [this, id]() -> absl::StatusOr<wire::StoreResponse> {
+    auto rows = jobs::ReadResult(group_->reader(), id, group_->meta().clock);
+    if (!rows.ok()) return Attempt::HasMissed() ? rows.status() : group_->Unreadable(rows.status());
+    wire::StoreResponse response;
+    response.mutable_job_output()->set_result(*std::move(rows));
+    return response;
+  };
+  auto may_continue = [this, alive = std::weak_ptr<bool>(alive_)] {
+    return !alive.expired() && ready();
+  };
+  RespondFromRecords({group_->disk(), read, may_continue}, done);
+}
+
 void JobsRole::Output(const wire::JobOutputRequest& request, const StoreDone& done) {
   jobs::JobId id(request.job_id());
   const jobs::Entry* entry = state().Find(id);
@@ -249,12 +264,7 @@ void JobsRole::Output(const wire::JobOutputRequest& request, const StoreDone& do
         absl::StrCat("the result of job ", id.value(), " is in keys: read the keys with prefix ",
                      Printable(entry->spec->output.prefix))));
   }
-  if (entry->spec->output.kind == jobs::OutputKind::kInline) {
-    auto rows = jobs::ReadResult(group_->reader(), id, group_->meta().clock);
-    if (!rows.ok()) return done(group_->Unreadable(rows.status()));
-    out->set_result(*std::move(rows));
-    return done(std::move(response));
-  }
+  if (entry->spec->output.kind == jobs::OutputKind::kInline) return ReadInlineResult(id, done);
   jobs::TaskRange last = entry->last_stage();
   // It is being forgotten, some tasks at a time.
   if (entry->outputs().size() != last.count)

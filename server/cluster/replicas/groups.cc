@@ -63,6 +63,16 @@ absl::StatusOr<LocalGroup> OpenOne(storage::Engine* engine, shard::DataGroupOpti
   return local;
 }
 
+// Waits for a stalled engine, so a loop calls it only before the store serves.
+void EraseState(storage::Engine* engine, GroupId id) {
+  MayWaitForDisk may_wait;
+  auto [begin, end] = storage::GroupBounds(id);
+  auto batch = engine->NewBatch();
+  batch->DeleteRange(begin, end);
+  // The engine's own failures are seen to where it is opened.
+  (void)engine->Write(*batch);
+}
+
 }  // namespace
 
 Groups::~Groups() = default;
@@ -86,7 +96,7 @@ absl::Status Groups::Start(const GroupEnvironment& environment, std::vector<raft
     if (log.removed) {
       // The process may have ended before its state was erased.
       removed_[id] = log.replica;
-      Erase(id, [] {});
+      EraseState(engine_, id);
       continue;
     }
     auto opened = groups_.extract(id);
@@ -194,12 +204,7 @@ void Groups::Begin(raft::GroupLog log, Done done) {
 void Groups::Erase(GroupId id, Task then) {
   KVD_CHECK_LOOP(environment_.loop);
   auto erase = [engine = engine_, id] {
-    MayWaitForDisk even_without_a_worker;
-    auto [begin, end] = storage::GroupBounds(id);
-    auto batch = engine->NewBatch();
-    batch->DeleteRange(begin, end);
-    // The engine's own failures are seen to where it is opened.
-    (void)engine->Write(*batch);
+    EraseState(engine, id);
     return false;
   };
   // The state of a later replica is created by the same worker, and so after the erasure.

@@ -77,7 +77,9 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& addr
 }
 
 Listener::Listener(const std::vector<int>& sockets, int wake_event, int connection_descriptor_max)
-    : wake_event_(wake_event), connection_descriptor_max_(connection_descriptor_max) {
+    : own_sockets_(sockets),
+      wake_event_(wake_event),
+      connection_descriptor_max_(connection_descriptor_max) {
   for (int fd : sockets) sockets_[fd] = "";
   thread_ = std::thread([this] { AcceptLoop(); });
 }
@@ -102,8 +104,8 @@ void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& 
   }
 }
 
-absl::Status Listener::AddKeyspacePort(const std::string& keyspace, const std::string& address) {
-  auto sockets = service::ListenOn(address);
+absl::Status Listener::AddKeyspacePort(const std::string& keyspace, uint16_t port) {
+  auto sockets = service::ListenBeside(own_sockets_, port);
   if (!sockets.ok()) return sockets.status();
   MutexLock lock(&mutex_);
   for (int fd : *sockets) sockets_[fd] = keyspace;

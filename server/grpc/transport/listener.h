@@ -85,7 +85,7 @@ class Listener {
   // Records the etcd keyspace of each gRPC connection in `keyspaces`. Before AddTo.
   void set_keyspaces(service::ConnectionKeyspaces* keyspaces) { keyspaces_ = keyspaces; }
   // Also listens on HOST:PORT, for connections to this keyspace. Both are thread-safe.
-  absl::Status AddKeyspacePort(const std::string& keyspace, const std::string& address);
+  absl::Status AddKeyspacePort(const std::string& keyspace, uint16_t port);
   void RemoveKeyspacePort(const std::string& keyspace);
   // Hands connections to the server, which runs, from now on.
   void Start() { serves_ = true; }
@@ -114,6 +114,7 @@ class Listener {
   Mutex mutex_;
   // The listening sockets and their keyspaces; empty for those of Bind.
   std::map<int, std::string> sockets_ ABSL_GUARDED_BY(mutex_);
+  const std::vector<int> own_sockets_;  // those of Bind
   const int wake_event_;
   std::atomic<bool> stopping_{false};
   service::ConnectionKeyspaces* keyspaces_ = nullptr;
