@@ -215,26 +215,31 @@ bool CqLoop::Next(Duration wait, void** tag, bool* ok) {
   return event;
 }
 
+MonotonicTime CqLoop::Yield(MonotonicTime now) {
+  sched_yield();
+  MonotonicTime resumed = Now();
+  yields_.Charge(now, resumed);
+  return resumed;
+}
+
 // A sleeping loop is woken by each request. On a shared core it then preempts the sender and
 // handles that request alone, at more than twice the cost of one in a batch. So under concurrent
 // requests the loop yields instead, unless that has recently lost the core for a whole time slice.
 bool CqLoop::YieldForBatch(MonotonicTime began, void** tag, bool* ok) {
   constexpr int kYieldsMax = 3;
   constexpr Duration kConcurrentFor = milliseconds(5);
-  constexpr Duration kDelayMax = milliseconds(2);
-  if (began > concurrent_at_ + kConcurrentFor || !yield_backoff_.Try()) return false;
-  bool event = false;
-  for (int i = 0; i < kYieldsMax && !event; ++i) {
-    sched_yield();
-    event =
-        queue_->AsyncNext(tag, ok, FromNow(Duration::zero())) == grpc::CompletionQueue::GOT_EVENT;
+  if (began > concurrent_at_ + kConcurrentFor) return false;
+  MonotonicTime now = began;
+  for (int i = 0; i < kYieldsMax && yields_.Allows(now); ++i) {
+    now = Yield(now);
+    if (queue_->AsyncNext(tag, ok, FromNow(Duration::zero())) == grpc::CompletionQueue::GOT_EVENT)
+      return true;
   }
-  yield_backoff_.Found(Now() - began < kDelayMax);
-  return event;
+  return false;
 }
 
 bool CqLoop::NextOutside(Duration wait, void** tag, bool* ok) {
-  if (expected_ && wait > Duration::zero() && patience_.Try()) {
+  if (expected_ && wait > Duration::zero() && yields_.Allows(Now()) && patience_.Try()) {
     auto began = Now();
     auto end = began + std::min(wait, kLookFor);
     auto now = began;
@@ -244,8 +249,7 @@ bool CqLoop::NextOutside(Duration wait, void** tag, bool* ok) {
         patience_.Found(true);
         return status == grpc::CompletionQueue::GOT_EVENT;
       }
-      sched_yield();
-      now = Now();
+      now = Yield(now);
     }
     patience_.Found(false);
     wait -= now - began;

@@ -21,6 +21,7 @@
 #include "proto/foundation/runtime/mutex.h"
 #include "proto/foundation/runtime/patience.h"
 #include "proto/foundation/runtime/request_source.h"
+#include "proto/foundation/runtime/yield_budget.h"
 
 namespace kvd {
 
@@ -134,6 +135,8 @@ class CqLoop : public Loop {
   bool Next(Duration wait, void** tag, bool* ok);
   // The same, while other loops may have their turn.
   bool NextOutside(Duration wait, void** tag, bool* ok);
+  // Returns the time after the yield.
+  MonotonicTime Yield(MonotonicTime now);
   // Returns whether an event has arrived.
   bool YieldForBatch(MonotonicTime began, void** tag, bool* ok);
   // Whether the caller must now Wake: nobody else has.
@@ -180,7 +183,7 @@ class CqLoop : public Loop {
   std::atomic<bool> expected_ = false;  // a helper may set it during a sleep
   Patience patience_;
   MonotonicTime concurrent_at_ = kLongAgo;  // when a turn last had several requests
-  Patience yield_backoff_;
+  YieldBudget yields_;
 
   // From other threads.
   Mutex mutex_;
