@@ -1,7 +1,7 @@
 # Folders are listed from the lowest layer to the highest.
 
 # The interface of a storage engine.
-kvd_folder(storage/engine DEPS kvd_proto_types)
+kvd_folder(storage/engine DEPS kvd_proto_foundation_runtime kvd_proto_types)
 
 # Versions of keys on an engine: encoding, reads, caches and garbage collection.
 kvd_folder(storage/mvcc DEPS kvd_server_storage_engine absl::flat_hash_set PRIVATE_DEPS kvd_proto_foundation_runtime)
@@ -212,13 +212,17 @@ kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 kvd_folder(daemon/monitoring DEPS kvd_server_grpc
   PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_standby)
 
-# Reports of crashes and of stalled loops.
-kvd_folder(daemon/diagnostics DEPS kvd_server_daemon_monitoring PRIVATE_DEPS kvd_proto_foundation_version absl::symbolize)
-
 # Flags and the configuration file.
 kvd_folder(daemon/config
   DEPS kvd_server_daemon_monitoring kvd_server_etcd_admin CLI11::CLI11
   PRIVATE_DEPS kvd_proto_foundation_cli kvd_proto_foundation_units kvd_proto_foundation_version kvd_raft_log_rocks absl::time)
+
+# Profiles, and reports of crashes and of stalled loops.
+kvd_folder(daemon/diagnostics DEPS kvd_server_daemon_monitoring
+  PRIVATE_DEPS kvd_proto_foundation_version kvd_server_daemon_config absl::symbolize)
+
+# Adapts background work and Raft rounds to the available CPU time.
+kvd_folder(daemon/pacing DEPS kvd_server_daemon_config kvd_server_daemon_diagnostics)
 
 # Initialising and joining a cluster.
 kvd_folder(daemon/identity DEPS kvd_raft_log_rocks kvd_raft_transport_grpc kvd_server_daemon_config kvd_server_datadir)
@@ -236,16 +240,21 @@ kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_tar
 # Puts a store together.
 kvd_folder(daemon
   DEPS kvd_server_cluster_records kvd_server_daemon_diagnostics kvd_server_daemon_disk kvd_server_daemon_job_host
-       kvd_server_grpc_backup kvd_server_monitor
+       kvd_server_daemon_pacing kvd_server_grpc_backup kvd_server_monitor
   PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_etcd_gateway
                kvd_server_etcd_grpc absl::time)
 
 # The start of the process, and its signals.
 kvd_folder(daemon/program MAIN main.cc
   DEPS kvd_server_grpc_transport
-  PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization)
+  PRIVATE_DEPS kvd_server_daemon kvd_server_demo absl::synchronization absl::time)
 
 add_executable(kvd daemon/program/main.cc)
 target_link_libraries(kvd PRIVATE kvd_server_daemon_program kvd_steady_wait kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS kvd RUNTIME COMPONENT server)
+# A stripped kvd keeps the names of its functions, for the stack traces of stalls and crashes.
+install(CODE "if(CMAKE_INSTALL_DO_STRIP)
+  execute_process(COMMAND \"${CMAKE_OBJCOPY}\" --strip-debug \"$<TARGET_FILE:kvd>\"
+    \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/kvd\" COMMAND_ERROR_IS_FATAL ANY)
+endif()" COMPONENT server)

@@ -50,7 +50,6 @@ AttemptRunner::AttemptRunner(const Workshop* shop, const Assignment* assignment,
              .task = NameOf(assignment->id),
              .log = [logs = shop->logs,
                      id = assignment->id](std::string_view line) { logs->Add(id, line); },
-             .started = [floor = shop->cpu.floor](pid_t process) { floor->AddProcess(process); },
              .cancelled = &cancellation_->flag(),
              .answer = shop->answer}),
       priority_(shop->cpu, assignment, cancellation_.get()) {}

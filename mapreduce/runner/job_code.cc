@@ -88,7 +88,6 @@ mapreduce::GuestSpec JobCode::GuestSpecOf(const Code& code) const {
     guest.python_options = PythonOptions(*spec_, place_.dry_run, limits_.bad_records > 0);
   }
   guest.log = place_.log;
-  guest.started = place_.started;
   guest.cancelled = place_.cancelled;
   return guest;
 }

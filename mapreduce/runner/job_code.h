@@ -24,8 +24,6 @@ struct CodePlace {
   std::string task;  // for messages: map-3.2.1
   // Gets each line that the code prints, from the thread that runs it.
   std::function<void(std::string_view line)> log = {};
-  // Is told of each worker process; may be empty.
-  std::function<void(pid_t process)> started = {};
   // May be null.
   const std::atomic<bool>* cancelled = nullptr;
   uint64_t log_bytes = 64 << 10;

@@ -82,7 +82,6 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
         catalog_(options_.guests),
         helpers_(kHelperThreads),
         pace_(options_.threads),
-        floor_(options_.floor_percent),
         worker_memory_(options_.guests.memory_bytes) {
     shop_.store = options_.store;
     shop_.data = data;
@@ -93,7 +92,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
     shop_.memory_max = options_.attempt_memory_max;
     shop_.logs = &logs_;
     shop_.helpers = &helpers_;
-    shop_.cpu = {&head_start_, &pace_, &floor_};
+    shop_.cpu = {&head_start_, &pace_, options_.floor_percent / 100.0};
     shop_.progress = [this](const AttemptId& id, uint64_t bytes) { TellProgress(id, bytes); };
     for (const AttemptResult& crashed : marks_.Crashed()) {
       logs_.Add(crashed.id,
@@ -125,6 +124,11 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   void Drop(JobId job, const std::vector<AttemptId>& keep) {
     std::vector<AttemptId> gone = files_->Forget(job, keep);
     if (!gone.empty()) Remove(std::move(gone));
+  }
+
+  void Settle(const AttemptId& crashed) {
+    marks_.Settle(crashed);
+    helpers_.Post([this] { marks_.WriteSettled(); });
   }
 
   void Stop() {
@@ -168,7 +172,7 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
           ShareOf(*next->assignment.spec, next->assignment.limits, options_.guests.memory_bytes);
       WorkerMemory::Reservation memory(&worker_memory_, share.reserved_bytes, *next->cancellation);
       if (!memory.granted()) continue;
-      // This thread keeps its normal priority, which the attempt's thread inherits.
+      // This thread keeps its normal scheduling, which the attempt's thread inherits.
       auto thrown = ExceptionOf([&] { std::thread([&] { RunAttempt(number, next); }).join(); });
       if (thrown)
         Finish(next, {.id = next->assignment.id, .reason = "cannot start a thread: " + *thrown});
@@ -239,7 +243,6 @@ class ThreadRunner::Impl : public std::enable_shared_from_this<Impl> {
   Helpers helpers_;
   HeadStart head_start_;
   Pace pace_;
-  Floor floor_;
   WorkerMemory worker_memory_;
   mapreduce::DiskRoom disk_room_{INT64_MAX};
   Cancellation dry_runs_over_;
@@ -264,6 +267,7 @@ absl::StatusOr<std::unique_ptr<ThreadRunner>> ThreadRunner::Create(RunnerOptions
   auto guests = PrepareDirectory(options.directory);
   if (!guests.ok()) return guests.status();
   options.guests.directory = *std::move(guests);
+  options.guests.nice = mapreduce::NiceForShare(options.floor_percent / 100.0);
   return std::unique_ptr<ThreadRunner>(new ThreadRunner(std::make_shared<Impl>(
       std::move(options), *std::move(files), data, loop, std::move(events))));
 }
@@ -282,7 +286,7 @@ std::vector<AttemptId> ThreadRunner::Files() const { return impl_->files().List(
 
 std::vector<AttemptResult> ThreadRunner::Crashed() const { return impl_->marks().Crashed(); }
 
-void ThreadRunner::Settle(const AttemptId& crashed) { impl_->marks().Settle(crashed); }
+void ThreadRunner::Settle(const AttemptId& crashed) { impl_->Settle(crashed); }
 
 void ThreadRunner::Stop() { impl_->Stop(); }
 

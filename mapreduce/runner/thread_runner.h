@@ -1,4 +1,4 @@
-// Runs a store's attempts: threads of the lowest priority, files in a directory of the store's, and
+// Runs a store's attempts: paced threads, files in a directory of the store's, and
 // user code in sandboxed processes. The agent (coordinator/agent.h) says what is run.
 #pragma once
 

@@ -16,6 +16,7 @@
 #include "server/daemon/loop_thread.h"
 #include "server/daemon/monitoring/cluster_metrics.h"
 #include "server/daemon/monitoring/host_metrics.h"
+#include "server/daemon/pacing/pressure_meter.h"
 #include "server/daemon/store.h"
 #include "server/daemon/store_etcd.h"
 #include "server/daemon/store_jobs.h"
@@ -49,6 +50,7 @@ struct Server::Parts {
   std::unique_ptr<StoreBackups> backups;
   std::unique_ptr<StoreNetwork> network;
   std::unique_ptr<Store> store;
+  std::unique_ptr<PressureMeter> pressure;  // null unless the store serves
   std::unique_ptr<StoreJobs> jobs;
   std::unique_ptr<StoreServices> services;
   std::unique_ptr<StoreEtcd> etcd;  // null without --etcd-listen
@@ -156,13 +158,14 @@ absl::Status Server::Parts::Begin() {
   MayWaitForDisk nobody_is_served_yet;
   absl::Status started = store->Start();
   if (!started.ok()) return started;
-  std::vector<const Loop*> all = {loop->loop()};
-  for (const CqLoop* group_loop : loops->all()) all.push_back(group_loop);
+  std::vector<Loop*> all = {loop->loop()};
+  for (CqLoop* group_loop : loops->all()) all.push_back(group_loop);
   databases->engine()->SetLoops(all);
   security->Start();
   services->Start(loop->queue());
   if (etcd != nullptr) etcd->Start(loop->queue());
   store->Watch();
+  pressure = std::make_unique<PressureMeter>(loop->loop(), store->node(), loops->subjects());
   jobs->Start();
   pages->Begin();
   return absl::OkStatus();
@@ -172,6 +175,7 @@ void Server::Parts::CollectMetrics() {
   CollectHost(*store->hosts(), *states->groups(), &metrics);
   network->Collect(&metrics);
   stalls.Collect(&metrics);
+  if (pressure != nullptr) pressure->Collect(&metrics);
   CollectDatabases(databases.get(), &metrics);
   store->rebuild()->Collect(&metrics);
   store->disk().Collect(&metrics);
@@ -233,6 +237,8 @@ void Server::Stop() {
   }
   p.jobs->EndAttempts();
   p.loop->Call([&p] {
+    MayWaitForDisk nobody_is_served_any_more;
+    p.pressure.reset();
     p.jobs->Stop();
     if (p.etcd != nullptr) p.etcd->Stop();
     p.services->Stop();

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/runtime/background_pace.h"
 #include "server/daemon/config/machine_limits.h"
 #include "server/daemon/disk/file_check.h"
 
@@ -54,6 +55,7 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.background_bytes_per_second = e.options.background_rate_mb << 20;
   node.labels = LabelsOf(e.options);
   node.disk_space = [disk] { return disk->Space(); };
+  node.cpu_pressure = CpuPressure;
   node.controller.silence_min = GoneAfter(e.options);
   return node;
 }

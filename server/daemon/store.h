@@ -20,7 +20,7 @@
 #include "server/daemon/identity/promise_limit.h"
 #include "server/daemon/identity/store_membership.h"
 #include "server/daemon/monitoring/status_log.h"
-#include "server/daemon/quota_pacer.h"
+#include "server/daemon/pacing/quota_pacer.h"
 #include "server/daemon/store_network.h"
 #include "server/group/maintenance/verifier.h"
 #include "server/node/node.h"

@@ -13,6 +13,8 @@ BackgroundBudget DivideBudget(uint64_t busy_rate, const BackgroundDemand& demand
   constexpr double kRepair = 16, kBackup = 4, kBalance = 1;
   bool idle = !demand.serves_requests && demand.compaction_debt == 0;
   uint64_t rate = idle ? std::max(kIdleRateMin, kIdleFactor * busy_rate) : busy_rate;
+  // The highest pressure leaves a third, which is the floor of repair.
+  if (!idle) rate -= static_cast<uint64_t>(static_cast<double>(rate) * demand.cpu_pressure * 2 / 3);
   double total = static_cast<double>(rate) * (1 - std::clamp(demand.compaction_debt, 0.0, 1.0));
   bool repair = demand.repair || demand.catching_up;
   auto share = [&](double weight, bool active, uint64_t floor, bool beside_repair) {

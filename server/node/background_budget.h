@@ -9,6 +9,7 @@ namespace kvd::node {
 struct BackgroundDemand {
   bool serves_requests = false;
   double compaction_debt = 0;  // see raft::WriteLimit::ForCompactions
+  double cpu_pressure = 0;     // see background_pace.h
   // The kinds of work that are in progress.
   bool repair = false;
   bool backup = false;

@@ -24,6 +24,7 @@ void BackgroundPacer::Pace(Importer* importer, backup::Agent* backups) {
   budget_ = DivideBudget(rate != 0 ? rate : DefaultBackgroundRate(node_.options.cores),
                          {.serves_requests = ServesRequests(),
                           .compaction_debt = node_.host->host(0)->pressure().compaction_debt,
+                          .cpu_pressure = node_.options.cpu_pressure(),
                           .repair = copies.repair_snapshots > 0,
                           .backup = backups != nullptr && backups->scans(),
                           .balance = balancing > 0,

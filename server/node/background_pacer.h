@@ -17,6 +17,7 @@ class BackgroundPacer {
   // Divides the budget again. `backups` is null if this store does not run backup tasks.
   void Pace(Importer* importer, backup::Agent* backups);
   const BackgroundBudget& budget() const { return budget_; }
+  bool serves_requests() const { return serves_requests_; }
 
  private:
   bool ServesRequests();

@@ -54,6 +54,8 @@ class Node : public NodeEvents {
   GroupCaller& caller() { return caller_; }
   void ReportSoon() { reporter_.ReportSoon(); }
   const BackgroundBudget& budget() const { return pacer_.budget(); }
+  // Whether the groups here execute more than the requests of their periodic tasks.
+  bool serves_requests() const { return pacer_.serves_requests(); }
   const NodeOptions& options() const { return options_; }
   // The snapshots, log replays and shard moves that this store runs.
   std::vector<raft::CopyProgress> DataCopies() const;

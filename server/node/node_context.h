@@ -41,7 +41,8 @@ struct NodeOptions {
   uint64_t background_bytes_per_second = 0;  // beside requests; 0: by the cores
   std::map<std::string, std::string> labels;
   Duration report_interval = milliseconds(1000);
-  std::function<DiskSpace()> disk_space;  // may be empty
+  std::function<DiskSpace()> disk_space;                      // may be empty
+  std::function<double()> cpu_pressure = [] { return 0.0; };  // see background_pace.h
   ControllerOptions controller;
   ImporterOptions importer;
   service::DispatcherOptions dispatcher;

@@ -37,4 +37,4 @@ kvd_test(grpc_transport_test SRCS grpc_transport_test.cc DEPS kvd_raft_transport
 kvd_test(host_set_test SRCS host_set_test.cc DEPS kvd_raft_log_rocks kvd_proto_foundation_runtime_grpc)
 kvd_test(log_store_test SRCS log_store_test.cc log_damage_test.cc log_skipped_file_test.cc retained_log_test.cc prewritten_wal_test.cc DEPS kvd_raft_log_rocks RocksDB::rocksdb-shared)
 kvd_test(fast_crc32c_test SRCS fast_crc32c_test.cc DEPS kvd_raft_rocks RocksDB::rocksdb-shared)
-kvd_test(spare_time_test SRCS spare_time_test.cc DEPS kvd_raft_rocks RocksDB::rocksdb-shared)
+kvd_test(compaction_pace_test SRCS compaction_pace_test.cc DEPS kvd_raft_rocks RocksDB::rocksdb-shared)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "proto/foundation/runtime/cooperative_yield.h"
+#include "client/lib/bulk/cooperative_yield.h"
 
 namespace kvd::client {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/bulk/cooperative_yield.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "proto/foundation/runtime/cooperative_yield.h"
 
 namespace kvd::client {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "proto/foundation/runtime/cooperative_yield.h"
+#include "client/lib/bulk/cooperative_yield.h"
 
 namespace kvd::client {
 namespace {

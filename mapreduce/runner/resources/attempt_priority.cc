@@ -3,6 +3,8 @@
 #include <ctime>
 #include <utility>
 
+#include "proto/foundation/runtime/background_pace.h"
+
 namespace kvd::jobs {
 
 AttemptPriority::AttemptPriority(const Shared& shared, const Assignment* assignment,
@@ -12,17 +14,15 @@ AttemptPriority::AttemptPriority(const Shared& shared, const Assignment* assignm
 }
 
 AttemptPriority::~AttemptPriority() {
-  if (pace_) {
-    shared_.floor->LeaveThread();
-  } else {
-    ChargeHeadStart();
-  }
+  if (!pace_) ChargeHeadStart();
 }
 
 absl::Status AttemptPriority::Pause() {
   if (cancellation_->IsSet()) return absl::CancelledError("the attempt was cancelled");
   if (!pace_ && !ChargeHeadStart()) Lower();
-  return pace_ ? pace_->Pause() : absl::OkStatus();
+  if (!pace_) return absl::OkStatus();
+  PaceBackground(shared_.floor);
+  return pace_->Pause();
 }
 
 bool AttemptPriority::ChargeHeadStart() {
@@ -36,7 +36,7 @@ bool AttemptPriority::ChargeHeadStart() {
 
 void AttemptPriority::Lower() {
   pace_.emplace(shared_.pace, assignment_.id.job, cancellation_);
-  shared_.floor->EnterThread();
+  ScheduleAsBackground();
 }
 
 }  // namespace kvd::jobs

@@ -1,12 +1,10 @@
-// The CPU priority of one attempt's thread: normal during a query's head start, and afterwards idle
-// and paced. An unprivileged thread cannot leave the idle class, so each attempt needs a new
-// thread. Used only by that thread.
+// The scheduling of one attempt's thread: like a loop during a query's head start, and afterwards
+// as paced background work. Each attempt has a new thread, which alone uses this object.
 #pragma once
 
 #include <optional>
 
 #include "mapreduce/coordinator/protocol.h"
-#include "mapreduce/runner/resources/floor.h"
 #include "mapreduce/runner/resources/head_start.h"
 #include "mapreduce/runner/resources/pace.h"
 
@@ -18,7 +16,7 @@ class AttemptPriority {
   struct Shared {
     HeadStart* head_start = nullptr;
     Pace* pace = nullptr;
-    Floor* floor = nullptr;
+    double floor = 1;  // the share of a core at the highest pressure
   };
 
   // All pointers outlive it.

@@ -187,14 +187,23 @@ std::vector<AttemptResult> CrashMarks::Crashed() const {
   return out;
 }
 
-// The others keep their places in the file.
 void CrashMarks::Settle(const AttemptId& attempt) {
   MutexLock lock(&mutex_);
-  for (size_t i = 0; i < crashed_.size(); ++i) {
-    if (crashed_[i].id != attempt) continue;
-    crashed_[i].outcome = Outcome::kFailed;
-    WriteSlot(threads_ + static_cast<uint32_t>(i), Slot());
+  for (AttemptResult& result : crashed_) {
+    if (result.id == attempt) result.outcome = Outcome::kFailed;
   }
+}
+
+void CrashMarks::WriteSettled() {
+  std::vector<uint32_t> settled;
+  {
+    MutexLock lock(&mutex_);
+    for (uint32_t i = 0; i < crashed_.size(); ++i) {
+      if (!IsCrash(crashed_[i].outcome)) settled.push_back(threads_ + i);
+    }
+  }
+  // The others keep their places in the file.
+  for (uint32_t number : settled) WriteSlot(number, Slot());
 }
 
 CrashMarks::Thread::Thread(CrashMarks* marks, uint32_t number)

@@ -41,6 +41,8 @@ class CrashMarks {
   // Of earlier processes, until Settle: with outcome kCrashed or kCrashedNear, and the reason.
   std::vector<AttemptResult> Crashed() const;
   void Settle(const AttemptId& attempt);
+  // Removes the settled attempts from the file. May wait for the disk.
+  void WriteSettled();
 
   // A thread that runs attempts, number `number` of `threads`. Used by that thread.
   class Thread {

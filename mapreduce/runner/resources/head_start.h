@@ -1,4 +1,4 @@
-// The CPU time that queries may use at normal priority. In the idle class, even a trivial query
+// The CPU time that queries may use without pacing. At its floor, even a trivial query
 // takes seconds on a saturated machine. Each query has an allowance, and each submitter a rate, so
 // that a flood of queries cannot displace requests. Thread-safe.
 #pragma once
@@ -17,7 +17,7 @@ class HeadStart {
  public:
   static constexpr Duration kJobAllowance = milliseconds(100);
 
-  // Charges CPU time. Returns whether the job may continue at normal priority.
+  // Charges CPU time. Returns whether the job may continue without pacing.
   bool Spend(JobId job, const std::string& submitter, Duration cpu, MonotonicTime now);
 
  private:

@@ -1,14 +1,10 @@
 #include "mapreduce/runner/resources/helpers.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <utility>
 
+#include "proto/foundation/runtime/background_pace.h"
+
 namespace kvd::jobs {
-namespace {
-constexpr int kNice = 10;
-}  // namespace
 
 Helpers::Helpers(size_t threads) {
   for (size_t i = 0; i < threads; ++i) threads_.emplace_back([this] { Work(); });
@@ -37,8 +33,7 @@ void Helpers::Post(kvd::Task task) {
 }
 
 void Helpers::Work() {
-  // On Linux a priority belongs to a thread. Without it the work is only less polite.
-  (void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice);
+  ScheduleAsBackground();
   while (true) {
     kvd::Task task;
     {

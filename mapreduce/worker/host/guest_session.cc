@@ -78,6 +78,7 @@ absl::StatusOr<std::unique_ptr<WorkerProcess>> StartWorker(const GuestHost& host
   options.data_bytes = DataOf(spec);
   options.address_space_bytes = options.data_bytes + kProgramBytes;
   options.cpu_ms = spec.limits.cpu_ms;
+  options.nice = host.nice;
   return WorkerProcess::Start(options);
 }
 
@@ -97,7 +98,6 @@ absl::StatusOr<std::unique_ptr<GuestSession>> GuestSession::Start(const GuestHos
   auto process = spec.python.empty() ? StartWorker(host, spec, name) : StartPython(host, spec);
   if (!process.ok()) return process.status();
   std::unique_ptr<GuestSession> session(new GuestSession(std::move(spec), std::move(*process)));
-  if (session->spec_.started) session->spec_.started(session->pid());
   if (absl::Status status = session->Load(name); !status.ok()) return status;
   return session;
 }

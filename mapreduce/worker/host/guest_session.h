@@ -48,6 +48,7 @@ struct GuestHost {
   NativeWorkers programs;
   // The budget of all worker processes together (runner/worker_memory.h).
   uint64_t memory_bytes = UINT64_MAX;
+  int nice = kNiceMax;  // see ProcessOptions
 };
 
 // A worker's memory beyond its limit: a frame of the largest size in both directions, while their
@@ -92,8 +93,6 @@ struct GuestSpec {
   GuestLimits limits;
   // Gets each line that the code logs; may be empty. Called from the thread that asks.
   std::function<void(std::string_view line)> log;
-  // Is told the process, when there is one; may be empty.
-  std::function<void(pid_t process)> started;
   // Set by another thread to end the process, and what is asked of it with CANCELLED. May be null;
   // outlives the session.
   const std::atomic<bool>* cancelled = nullptr;

@@ -16,9 +16,9 @@
 namespace kvd::mapreduce {
 
 // How long an answer may take. Time is not counted in which the worker or the thread that waits for
-// it could have run but had no processor (both run at idle priority, beside a busy store that may
-// be minutes), nor time that the store itself took for what was answered. Only who waits is looked
-// after: what is there already is taken however late it is.
+// it could have run but had no processor (the process has a low priority, beside a busy store that
+// may be minutes), nor time that the store itself took for what was answered. Only who waits is
+// looked after: what is there already is taken however late it is.
 class Watch {
  public:
   using Clock = std::chrono::steady_clock;

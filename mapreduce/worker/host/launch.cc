@@ -94,8 +94,7 @@ void BeFirstToGo() {
   // Both are undone by a change of user, so they come after it.
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) GiveUp(plan, "prctl");
   if (getppid() != plan->parent) _exit(127);
-  sched_param none = {};
-  if (sched_setscheduler(0, SCHED_IDLE, &none) != 0) GiveUp(plan, "sched_setscheduler");
+  if (setpriority(PRIO_PROCESS, 0, plan->nice) != 0) GiveUp(plan, "setpriority");
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) GiveUp(plan, "prctl");
   auto self = static_cast<uint32_t>(syscall(SYS_getpid));
   for (size_t at : plan->filter->own_id_at) plan->filter->program[at].k = self;

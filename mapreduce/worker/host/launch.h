@@ -35,6 +35,7 @@ struct LaunchPlan {
   int errors = -1;                   // its standard error
   int file_rules = -1;               // a Landlock ruleset
   pid_t parent = -1;
+  int nice = 0;
 
   // What did not work, written by the child.
   const char* volatile failed_step = nullptr;

@@ -58,6 +58,7 @@ absl::StatusOr<std::unique_ptr<WorkerProcess>> StartProgram(const GuestHost& hos
                                .data_bytes = data_bytes,
                                .address_space_bytes = data_bytes + kLibrariesBytes,
                                .cpu_ms = limits.cpu_ms,
+                               .nice = host.nice,
                                .command = command.words,
                                .errors = errors});
 }

@@ -162,7 +162,6 @@ absl::StatusOr<std::unique_ptr<PipeProcess>> PipeProcess::Start(const GuestHost&
   OwnedFd their_errors(ends[1]);
   auto process = StartProgram(host, *command, spec.limits, their_errors.get());
   if (!process.ok()) return process.status();
-  if (spec.started) spec.started((*process)->pid());
   return std::make_unique<RunningPipe>(*std::move(command), std::move(spec), *std::move(process),
                                        std::move(errors));
 }

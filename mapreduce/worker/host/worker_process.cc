@@ -123,6 +123,15 @@ absl::StatusOr<UserIds> FindUser(const std::string& name) {
   return UserIds{found->pw_uid, found->pw_gid};
 }
 
+int NiceForShare(double share) {
+  constexpr double kWeightRatio = 1.25;  // between two adjacent nice values
+  int nice = 0;
+  for (double weight = 1 / kWeightRatio; nice < kNiceMax && weight / (1 + weight) >= share;
+       weight /= kWeightRatio)
+    ++nice;
+  return nice;
+}
+
 absl::StatusOr<std::unique_ptr<WorkerProcess>> WorkerProcess::Start(const ProcessOptions& options) {
   std::unique_ptr<WorkerProcess> process(new WorkerProcess);
   if (absl::Status status = process->Launch(options); !status.ok()) return status;
@@ -162,6 +171,7 @@ absl::Status WorkerProcess::Launch(const ProcessOptions& options) {
   plan.limit_count = limits.size();
   plan.filter = &filter;
   plan.parent = getpid();
+  plan.nice = getpriority(PRIO_PROCESS, 0) + options.nice;
   std::vector<char*> arguments;
   OwnedFd file_rules;
   if (!options.command.empty()) {

@@ -1,9 +1,9 @@
 // A process for user code, as a store starts it: a socketpair and a page of shared memory, and else
 // nothing of the store's. Before its program begins it has: a session of its own, no file beside
 // these and /dev/null, an empty directory as its own, an empty environment, another user if one is
-// given, resource limits, SCHED_IDLE, first place with the kernel's out-of-memory killer, no way to
-// new privileges, LaunchFilter (system_calls.h), and death when the thread ends that started it.
-// Used by one thread.
+// given, resource limits, a low priority, first place with the kernel's out-of-memory killer, no
+// way to new privileges, LaunchFilter (system_calls.h), and death when the thread ends that started
+// it. Used by one thread.
 #pragma once
 
 #include <sys/types.h>
@@ -43,6 +43,10 @@ class OwnedFd {
   int fd_;
 };
 
+inline constexpr int kNiceMax = 19;
+// The highest nice value at which a process still gets this share of a core beside one busy thread.
+int NiceForShare(double share);
+
 struct ProcessOptions {
   // The program, open (O_PATH will do), and its name for messages and its argv[0].
   int program_fd = -1;
@@ -57,6 +61,8 @@ struct ProcessOptions {
   uint64_t address_space_bytes = 0;
   // Rounded up to seconds.
   uint64_t cpu_ms = 0;
+  // It is added to the nice value of the store.
+  int nice = kNiceMax;
   // Only for a program of the operator's list: its path and arguments.
   std::vector<std::string> command;
   // The program's standard error; the socket is then its standard input and output. -1: it has a

@@ -1,15 +1,9 @@
 #include "proto/foundation/runtime/thread_worker.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
-#include "proto/foundation/runtime/cooperative_yield.h"
+#include "proto/foundation/runtime/background_pace.h"
 #include "proto/foundation/runtime/thread_name.h"
 
 namespace kvd {
-namespace {
-constexpr int kNice = 10;
-}  // namespace
 
 ThreadWorker::ThreadWorker() : thread_([this] { Thread(); }) {}
 
@@ -31,8 +25,7 @@ void ThreadWorker::Stop() {
 
 void ThreadWorker::Thread() {
   NameThread("worker");
-  // On Linux a priority belongs to a thread. Without it the work is only less polite.
-  (void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice);
+  ScheduleAsBackground();
   std::unique_lock<std::mutex> lock(mutex_);
   while (true) {
     wake_.wait(lock, [&] { return stopping_ || !jobs_.empty(); });
@@ -40,7 +33,6 @@ void ThreadWorker::Thread() {
     Job* job = jobs_.front().get();
     lock.unlock();
     bool more = job->Step();
-    if (more) YieldToRequests();
     lock.lock();
     if (more) continue;
     std::unique_ptr<Job> done = std::move(jobs_.front());

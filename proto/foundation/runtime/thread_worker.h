@@ -1,4 +1,4 @@
-// A worker that is a thread, of less weight than those that serve.
+// A worker that is a background thread (background_pace.h).
 #pragma once
 
 #include <condition_variable>

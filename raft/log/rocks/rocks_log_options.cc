@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/runtime/durable_file.h"
 #include "raft/rocks/buffer_size.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 
 namespace kvd::raft {
 namespace {
@@ -103,13 +103,16 @@ rocksdb::Options LogOptions(const std::string& directory, rocksdb::Env* env,
   // Compactions that have no room must not slow down the deletes that make some.
   options.level0_slowdown_writes_trigger = 200;
   options.level0_stop_writes_trigger = 400;
+  options.soft_pending_compaction_bytes_limit = 0;
+  options.hard_pending_compaction_bytes_limit = 0;
   options.keep_log_file_num = 4;
   options.sst_file_manager = room.file_manager;
   options.listeners = {std::make_shared<ErrorListener>(directory, on_fatal)};
   if (room.listener != nullptr) options.listeners.push_back(room.listener);
-  if (auto spare_time =
-          NewSpareTimeListener(UnreadBuffersIn(room.uncompacted_bytes, kLogBufferBytes)))
-    options.listeners.push_back(std::move(spare_time));
+  auto pace = std::make_shared<CompactionPace>();
+  // Under load, 12 flushed files start a compaction.
+  pace->set_flushed_files_max(16);
+  CompactionPace::Install(pace, &options);
   options.max_log_file_size = 1 << 20;
   options.max_open_files = 256;
   rocksdb::BlockBasedTableOptions table;

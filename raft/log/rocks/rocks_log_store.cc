@@ -13,7 +13,7 @@
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/runtime/thread_name.h"
 #include "raft/log/rocks/side_file.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 
 namespace kvd::raft {
 namespace {

@@ -46,8 +46,6 @@ inline constexpr uint64_t kLogLevelBuffers = 4;
 struct LogRoom {
   std::shared_ptr<rocksdb::SstFileManager> file_manager;
   std::shared_ptr<rocksdb::EventListener> listener;
-  // Flushed files may take so much of the disk while they wait for spare time (spare_time.h).
-  uint64_t uncompacted_bytes = 0;
   // Replaces RocksDB's skip list.
   std::shared_ptr<rocksdb::MemTableRepFactory> memtables;
 };

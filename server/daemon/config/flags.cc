@@ -110,8 +110,7 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
                  "four cores, at most 8)")
       ->capture_default_str();
   app.add_option("--job-threads", o.job_threads,
-                 "Maximum number of job task attempts that compute at once, at idle priority (0: "
-                 "one per core)")
+                 "Maximum number of job task attempts that compute at once (0: one per core)")
       ->capture_default_str();
   app.add_option("--job-floor-percent", o.job_floor_percent,
                  "Minimum share of a core for a task attempt when the store is busy, percent")

@@ -46,6 +46,12 @@ StackTrace StackTrace::OfInterrupted(void* context) {
   return trace;
 }
 
+StackTrace StackTrace::OfCaller() {
+  StackTrace trace;
+  trace.size_ = static_cast<size_t>(backtrace(trace.frames_.data(), kFramesMax));
+  return trace;
+}
+
 std::string_view StackTrace::Describe(size_t frame, std::span<char, kFrameTextBytes> text) const {
   // A return address may belong to the next line, or to the next function.
   const char* address = static_cast<const char*>(frames_[frame]) - (frame == 0 ? 0 : 1);

@@ -19,6 +19,7 @@ class StackTrace {
   // In a signal handler: the stack of the interrupted code. `context` is the handler's third
   // argument.
   static StackTrace OfInterrupted(void* context);
+  static StackTrace OfCaller();
 
   size_t size() const { return size_; }
   // Writes "function (file+0xOFFSET)" into `text`. A stripped file gives no function; addr2line

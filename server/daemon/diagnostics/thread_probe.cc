@@ -40,6 +40,13 @@ Duration ThreadProbe::CpuTime() const {
   return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
 }
 
+Duration ThreadProbe::RunQueueTime() const {
+  int64_t running_ns = 0, waiting_ns = 0;
+  std::ifstream("/proc/self/task/" + std::to_string(id_) + "/schedstat") >> running_ns >>
+      waiting_ns;
+  return std::chrono::nanoseconds(waiting_ns);
+}
+
 char ThreadProbe::State() const {
   std::string line;
   std::getline(std::ifstream("/proc/self/task/" + std::to_string(id_) + "/stat"), line);

@@ -21,6 +21,9 @@ class ThreadProbe {
   // The remaining functions are for one observer, while the observed thread is alive.
   bool attached() const { return id_ != 0; }
   Duration CpuTime() const;
+  // The time for which the thread was runnable but had no CPU; zero if the kernel does not count
+  // it. Any thread may call it.
+  Duration RunQueueTime() const;
   // The letter of proc(5): R is running or runnable, S sleeping, D waiting for I/O. 0 if unknown.
   char State() const;
   // Sends the thread a signal, whose handler records the stack without a lock or an allocation. A

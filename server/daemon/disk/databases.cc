@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/descriptor_limit.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 #include "server/daemon/identity/ending.h"
 #include "server/group/state/group_meta.h"
 #include "server/storage/layers/layered_engine.h"
@@ -25,8 +25,6 @@ constexpr GroupId kOwnerRecord{0};
 // From so many flushed files on data has to wait for compactions: from 200 on RocksDB would hold up
 // the loop.
 constexpr uint64_t kLaggingFiles = 150;
-// Writes are slowed from here on. Fewer files may wait on purpose: raft/rocks/spare_time.h.
-constexpr double kSlowdownFiles = 48;
 
 // 0: nobody's yet.
 StoreId OwnerOf(const std::vector<raft::GroupLog>& logs) {
@@ -96,15 +94,13 @@ absl::Status Databases::PrepareDisk() {
 }
 
 absl::Status Databases::OpenLog() {
-  raft::GuardIdleThreads();
   const StoreIdentity& identity = files_->identity();
   // A store that bootstraps writes PEERS, with itself as the only voter, before it serves anybody.
   bool member = identity.state == StoreIdentity::State::kReady ||
                 (identity.state == StoreIdentity::State::kBootstrapping && files_->peers());
-  auto log =
-      raft::RocksLogStore::Open(files_->directory().raft_path(), Die,
-                                {compactions_.file_manager(), compactions_.listener(),
-                                 marks_.low_water_bytes / 4, storage::NewTreeMemtableFactory()});
+  auto log = raft::RocksLogStore::Open(
+      files_->directory().raft_path(), Die,
+      {compactions_.file_manager(), compactions_.listener(), storage::NewTreeMemtableFactory()});
   std::string why;
   if (!log.ok()) {
     if (!member || !absl::IsDataLoss(log.status())) return log.status();
@@ -127,14 +123,16 @@ absl::Status Databases::OpenLog() {
   return settled.ok() ? OpenLog() : settled;
 }
 
-uint64_t Databases::large_log_buffer_bytes() const {
-  return std::clamp<uint64_t>(4 * (options_.write_buffer_mb << 20), raft::kLogBufferBytes,
-                              64 << 20);
+uint64_t Databases::LargeLogBufferBytes(bool large_state) const {
+  uint64_t mb = std::min<uint64_t>(4 * options_.write_buffer_mb, 64);
+  if (large_state) mb = std::max(mb, std::min<uint64_t>(2 * options_.large_write_buffer_mb, 128));
+  return std::max<uint64_t>(mb << 20, raft::kLogBufferBytes);
 }
 
 double Databases::CompactionDebt() const {
   auto files = static_cast<double>(engine_->load().flushed_files());
-  return std::clamp((files - kSlowdownFiles) / (kLaggingFiles - kSlowdownFiles), 0.0, 1.0);
+  return std::clamp((files - raft::kSlowdownFiles) / (kLaggingFiles - raft::kSlowdownFiles), 0.0,
+                    1.0);
 }
 
 bool Databases::IsFounding() const {
@@ -164,7 +162,6 @@ absl::Status Databases::OpenEngine() {
   engine.compaction_threads = static_cast<int>(std::clamp(CoresOf(options_) / 4, 1U, 8U));
   engine.open_files = StateDescriptors(RaiseDescriptorLimit());
   engine.compaction_room = &compactions_;
-  engine.uncompacted_bytes = marks_.low_water_bytes / 2;
   engine.safe_point = [](const storage::Engine& e, GroupId group) {
     return shard::DurableSafePoint(e, group).value_or(Timestamp());
   };

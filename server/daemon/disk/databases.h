@@ -41,7 +41,7 @@ class Databases {
   DataDisk* disk() { return &disk_; }
   const storage::DiskMarks& marks() const { return marks_; }
   // The size of the log's write buffer during a fast load: see LogBuffer.
-  uint64_t large_log_buffer_bytes() const;
+  uint64_t LargeLogBufferBytes(bool large_state) const;
   // See raft::WriteLimit::ForCompactions.
   double CompactionDebt() const;
   // Null before they are opened.

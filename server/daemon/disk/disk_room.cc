@@ -4,7 +4,7 @@
 
 #include "proto/foundation/base/files.h"
 #include "proto/types/cluster_identity.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 #include "server/daemon/disk/erased_group.h"
 
 namespace kvd::server {
@@ -40,8 +40,8 @@ void DiskRoom::Watch(uint32_t cluster_version, bool replicated) {
   }
   cache_release_.Watch();
   int64_t spare_bytes = guard().state() == DiskState::kOk ? BytesToSpare() : 0;
-  log_buffer_.Watch(replicated, spare_bytes);
   state_shape_.Watch(spare_bytes);
+  log_buffer_.Watch(replicated, state_shape_.large(), spare_bytes);
   large_values_->Watch({cluster_version, spare_bytes});
 }
 

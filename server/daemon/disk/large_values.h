@@ -10,7 +10,7 @@
 
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/worker.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 #include "server/daemon/disk/databases.h"
 
 namespace kvd::server {

@@ -35,15 +35,15 @@ void ResizeLogBuffer(rocksdb::DB* db, uint64_t bytes, bool large) {
 
 }  // namespace
 
-void LogBuffer::Watch(bool replicated, int64_t spare_bytes) {
+void LogBuffer::Watch(bool replicated, bool large_state, int64_t spare_bytes) {
   raft::RocksLogStore* log = databases_->log();
   uint64_t bytes = log->stats().bytes - bytes_;
   bytes_ += bytes;
   bool useful = bytes >= kFastLogBytesPerSecond;
   seconds_left_ = useful ? kLingerSeconds : std::max(seconds_left_ - 1, 0);
   bool large = seconds_left_ > 0 && spare_bytes >= kLargeBufferSpareBytes;
-  if (std::exchange(large_, large) == large) return;
-  uint64_t size = large ? databases_->large_log_buffer_bytes() : raft::kLogBufferBytes;
+  uint64_t size = large ? databases_->LargeLogBufferBytes(large_state) : raft::kLogBufferBytes;
+  if (std::exchange(size_, size) == size) return;
   if (replicated) size = raft::StaggeredBufferBytes(size);
   worker_->Run(MakeJob([db = log->db(), size, large] { ResizeLogBuffer(db, size, large); }));
 }

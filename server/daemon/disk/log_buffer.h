@@ -14,9 +14,10 @@ class LogBuffer {
   // Both outlive it, and `databases` outlives the worker's jobs.
   LogBuffer(Worker* worker, Databases* databases) : worker_(worker), databases_(databases) {}
 
-  // Call once a second. `replicated`: a group of this store has another replica. `spare_bytes`: see
+  // Call once a second. `replicated`: a group of this store has another replica. `large_state`: see
+  // StateShape. `spare_bytes`: see
   // DiskRoom::BytesToSpare.
-  void Watch(bool replicated, int64_t spare_bytes);
+  void Watch(bool replicated, bool large_state, int64_t spare_bytes);
 
  private:
   Worker* const worker_;
@@ -24,7 +25,7 @@ class LogBuffer {
   // Written up to the last Watch.
   uint64_t bytes_ = 0;
   int seconds_left_ = 0;
-  bool large_ = false;
+  uint64_t size_ = raft::kLogBufferBytes;
 };
 
 }  // namespace kvd::server

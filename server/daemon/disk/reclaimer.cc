@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 #include "server/storage/engine/compaction_plan.h"
 #include "server/storage/rocks/blob_gc.h"
 #include "server/storage/rocks/deleted_files.h"
@@ -38,8 +38,11 @@ uint64_t Property(rocksdb::DB* db, const char* name) {
 
 // Automatic compactions are tried again and again where they have no room, and take the thread
 // meanwhile.
-void SetAutomatic(rocksdb::DB* db, bool on) {
-  (void)db->SetOptions({{"disable_auto_compactions", on ? "false" : "true"}});
+void SetAutomatic(storage::RocksEngine* engine, raft::RocksLogStore* log, bool on) {
+  const std::unordered_map<std::string, std::string> options = {
+      {"disable_auto_compactions", on ? "false" : "true"}};
+  (void)engine->SetOptions(options);
+  (void)log->db()->SetOptions(options);
 }
 
 class ReclaimJob : public Job {
@@ -58,10 +61,7 @@ class ReclaimJob : public Job {
 
   bool Step() override {
     if (!flushed_) {
-      if (pause_) {
-        SetAutomatic(engine_->db(), false);
-        SetAutomatic(log_->db(), false);
-      }
+      if (pause_) SetAutomatic(engine_, log_, false);
       storage::DeletedFiles deleted(engine_->db());
       if (Flush(engine_->db(), engine_->load())) deleted.Remove();
       Flush(log_->db(), log_->load());
@@ -189,8 +189,7 @@ void Reclaimer::Rest() {
   } else if (loop_->Now() >= wanted_ + kRestAfter) {
     paused_ = false;
     Run(MakeJob([log = log_, engine = engine_, done = WhenDone()] {
-      SetAutomatic(engine->db(), true);
-      SetAutomatic(log->db(), true);
+      SetAutomatic(engine, log, true);
       done();
     }));
   }

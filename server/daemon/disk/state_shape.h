@@ -1,5 +1,6 @@
 // Enlarges the write buffers and the levels of a state that holds much data, while the disk has
-// room for their larger compactions. Lives on the store's loop.
+// room for their larger compactions, and further while the state is written but hardly read. Lives
+// on the store's loop.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +17,18 @@ class StateShape {
 
   // Call once a second. `spare_bytes`: see DiskRoom::BytesToSpare.
   void Watch(int64_t spare_bytes);
+  bool large() const { return shape_ != Shape::kSmall; }
 
  private:
+  using Shape = storage::RocksEngine::Shape;
+
+  bool IsLoading();
+
   Worker* const worker_;
   Databases* const databases_;
-  bool large_ = false;
+  Shape shape_ = Shape::kSmall;
+  uint64_t log_bytes_ = 0;  // at the previous call
+  int load_score_ = 0;      // rises in a second with many writes and few reads, and else falls
 };
 
 }  // namespace kvd::server

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/standard_streams.h"
 #include "proto/foundation/tls/openssl_lifetime.h"
@@ -75,6 +76,13 @@ void SetThreadStackSize() {
   pthread_attr_destroy(&attributes);
 }
 
+// These libraries read a file at their first use, which would be on a loop.
+void LoadLibraryFiles() {
+  (void)absl::LocalTimeZone();
+  tzset();
+  OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr);
+}
+
 int Found(const ServerOptions& options) {
   auto cluster = FoundCluster(options);
   FlushLog();
@@ -95,6 +103,7 @@ int RunStore(int argc, char** argv, Flags* flags) {
   if (flags->found) return Found(options);
   LogGrpcMessages();
   InstallCrashReport();
+  LoadLibraryFiles();
 
   // Debian builds Abseil with its search for lock cycles: 2 % of the CPU time, all of it in gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <utility>
 
-#include "proto/foundation/runtime/cooperative_yield.h"
 #include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {
@@ -30,7 +29,6 @@ RocksAddition::~RocksAddition() {
 }
 
 absl::Status RocksAddition::Put(std::string_view key, std::string_view value) {
-  YieldToRequestsEvery(32);
   return Convert(writer_->Put(S(key), S(value)));
 }
 

@@ -14,10 +14,11 @@
 #include "proto/foundation/base/files.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "raft/rocks/buffer_size.h"
+#include "raft/rocks/compaction_pace.h"
 #include "raft/rocks/encrypted_files.h"
+#include "raft/rocks/info_log.h"
 #include "raft/rocks/open_database.h"
 #include "raft/rocks/record_type_guard.h"
-#include "raft/rocks/spare_time.h"
 #include "raft/rocks/table_files.h"
 #include "raft/rocks/watched_files.h"
 #include "server/storage/rocks/blob_note.h"
@@ -134,6 +135,8 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
   // up the loop; and what makes room, where they have none, is not slowed down.
   rocks.level0_slowdown_writes_trigger = 200;
   rocks.level0_stop_writes_trigger = 400;
+  rocks.soft_pending_compaction_bytes_limit = 0;
+  rocks.hard_pending_compaction_bytes_limit = 0;
   rocks.level_compaction_dynamic_level_bytes = true;
   rocks.compression = rocksdb::kLZ4Compression;
   // Level 0 is not compressed: writes wait for flushes, and a compaction soon rewrites its files.
@@ -177,9 +180,8 @@ absl::StatusOr<std::unique_ptr<RocksEngine>> RocksEngine::Open(const std::string
     rocks.sst_file_manager = options.compaction_room->file_manager();
     rocks.listeners.push_back(options.compaction_room->listener());
   }
-  engine->spare_time_ = raft::NewSpareTimeListener(
-      raft::UnreadBuffersIn(options.uncompacted_bytes, options.write_buffer_bytes));
-  if (engine->spare_time_ != nullptr) rocks.listeners.push_back(engine->spare_time_);
+  raft::CompactionPace::Install(engine->pace_, &rocks);
+  rocks.info_log = raft::NewInfoLog(directory, rocks);
   rocksdb::Status opened = raft::OpenDatabaseIn(directory, rocks, &engine->db_);
   if (!opened.ok()) return ConvertOpen(opened);
   engine->load_->Refresh(engine->db_.get());
@@ -204,7 +206,8 @@ RocksEngine::~RocksEngine() {
   if (db_ != nullptr) db_->Close();
 }
 
-void RocksEngine::SetLoops(const std::vector<const Loop*>& loops) {
+void RocksEngine::SetLoops(const std::vector<Loop*>& loops) {
+  write_gate_.SetLoops(loops);
   kept_.clear();
   kept_.resize(loops.size());
   for (size_t i = 0; i < loops.size(); ++i) kept_[i].loop = loops[i];
@@ -234,7 +237,8 @@ std::unique_ptr<Iterator> RocksEngine::NewPrefixIterator(const IterateOptions& o
 }
 
 std::unique_ptr<Iterator> RocksEngine::NewIterator(const IterateOptions& options) const {
-  if (options.fill_cache && spare_time_ != nullptr) raft::NoteRead(spare_time_.get());
+  // Under load, nearly all reads do not write to this memory, which the loops share.
+  if (options.fill_cache && reads_.load(std::memory_order_relaxed) < kCountedReadsMax) ++reads_;
   if (options.one_prefix && options.fill_cache) return NewPrefixIterator(options);
   return NewRocksIterator(db_.get(), filter_factory_->files(), nullptr, options);
 }
@@ -362,9 +366,8 @@ absl::Status RocksEngine::IngestFiles(const std::vector<std::string>& paths) {
   options.write_global_seqno = false;
   for (int attempt = 1;; ++attempt) {
     options.allow_blocking_flush = attempt == kAttemptsMax;
-    ++ingestions_;
-    rocksdb::Status ingested = db_->IngestExternalFile(paths, options);
-    --ingestions_;
+    rocksdb::Status ingested;
+    write_gate_.WhileClosed([&] { ingested = db_->IngestExternalFile(paths, options); });
     bool needs_flush = ingested.IsInvalidArgument() && !options.allow_blocking_flush;
     if (!needs_flush) return Convert(ingested);
     absl::Status flushed = Convert(db_->Flush(rocksdb::FlushOptions()));
@@ -388,20 +391,27 @@ absl::Status RocksEngine::Compact(std::string_view begin, std::string_view end) 
   return Convert(db_->CompactRange(options, &first, &last));
 }
 
-absl::Status RocksEngine::EnableBlobFiles() {
-  return Convert(db_->SetOptions({{"enable_blob_files", "true"}}));
+// RocksDB stops all writers while it syncs its file of options.
+absl::Status RocksEngine::SetOptions(const std::unordered_map<std::string, std::string>& options) {
+  rocksdb::Status status;
+  write_gate_.WhileClosed([&] { status = db_->SetOptions(options); });
+  return Convert(status);
 }
 
-absl::Status RocksEngine::SetLarge(bool large) {
-  uint64_t buffer = large ? large_write_buffer_bytes_ : write_buffer_bytes_;
-  int flushed_files = large ? 8 : 4;
+absl::Status RocksEngine::EnableBlobFiles() { return SetOptions({{"enable_blob_files", "true"}}); }
+
+absl::Status RocksEngine::SetShape(Shape shape) {
+  uint64_t buffer = shape == Shape::kSmall ? write_buffer_bytes_ : large_write_buffer_bytes_;
+  int flushed_files = shape == Shape::kSmall ? 4 : shape == Shape::kLarge ? 8 : 32;
   uint64_t base = SmallBaseLevelBytes(file_bytes_);
-  if (large) base = std::clamp<uint64_t>(buffer * flushed_files * 2, base, 1 << 30);
-  if (spare_time_ != nullptr) raft::SetBuffersMax(spare_time_.get(), 2 * flushed_files);
-  return Convert(
-      db_->SetOptions({{"write_buffer_size", std::to_string(raft::StaggeredBufferBytes(buffer))},
-                       {"level0_file_num_compaction_trigger", std::to_string(flushed_files)},
-                       {"max_bytes_for_level_base", std::to_string(base)}}));
+  if (shape != Shape::kSmall) {
+    uint64_t counted_buffer = std::min<uint64_t>(buffer, 64 << 20);
+    base = std::max(base, counted_buffer * flushed_files * 2);
+  }
+  pace_->set_flushed_files_max(std::min(2 * flushed_files, raft::kSlowdownFiles));
+  return SetOptions({{"write_buffer_size", std::to_string(raft::StaggeredBufferBytes(buffer))},
+                     {"level0_file_num_compaction_trigger", std::to_string(flushed_files)},
+                     {"max_bytes_for_level_base", std::to_string(base)}});
 }
 
 void RocksEngine::ReleaseFiles() { GiveUpKept(); }

@@ -8,12 +8,15 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "proto/foundation/runtime/loop.h"
 #include "proto/types/timestamp.h"
+#include "raft/rocks/compaction_pace.h"
 #include "raft/rocks/database_load.h"
 #include "server/storage/engine/engine.h"
+#include "server/storage/engine/write_gate.h"
 #include "server/storage/mvcc/time_interval.h"
 #include "server/storage/rocks/compaction_room.h"
 #include "server/storage/rocks/sst/unflushed_deletes.h"
@@ -49,15 +52,13 @@ struct RocksEngineOptions {
   size_t overlap_bytes = 0;
   // Bounds compactions; may be null. Outlives the engine.
   const CompactionRoom* compaction_room = nullptr;
-  // Flushed files may take so much of the disk while nobody reads (raft/rocks/spare_time.h).
-  uint64_t uncompacted_bytes = 0;
   // Told, on any thread, that a flush or compaction found the disk full: nothing is flushed from
   // there.
   std::function<void(const std::string&)> on_full_disk;
   // Told, on any thread, that a write or sync failed for another reason: what is on the disk can no
   // longer be known.
   std::function<void(const std::string&)> on_failed_write;
-  size_t large_write_buffer_bytes = 64 << 20;  // see RocksEngine::SetLarge
+  size_t large_write_buffer_bytes = 64 << 20;  // see RocksEngine::SetShape
   int compaction_threads = 1;
   int open_files = 1024;
 };
@@ -72,7 +73,9 @@ class RocksEngine : public Engine {
   std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const override;
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<WriteBatch> NewBatch() override;
-  bool WouldStall() override { return ingestions_ > 0 || load_->TooManyFullBuffers(db_.get()); }
+  bool WouldStall() override {
+    return write_gate_.closed() || load_->TooManyFullBuffers(db_.get());
+  }
   absl::Status Write(WriteBatch& batch) override;
   std::unique_ptr<View> Snapshot() override;
   absl::StatusOr<std::optional<std::string>> GetPersisted(std::string_view key) const override;
@@ -91,14 +94,21 @@ class RocksEngine : public Engine {
 
   // Each of these loops keeps an iterator for its look-ups of one key; before they run. Until then
   // one thread alone uses the engine.
-  void SetLoops(const std::vector<const Loop*>& loops);
+  void SetLoops(const std::vector<Loop*>& loops);
 
+  // Changes options of RocksDB. Thread-safe; waits for the disk.
+  absl::Status SetOptions(const std::unordered_map<std::string, std::string>& options);
   // Flushes and compactions write large values to blob files from now on, until the engine is
   // closed. Requires: kBulkClusterVersion is in force. Thread-safe; waits for the disk.
   absl::Status EnableBlobFiles();
-  // With `large`, compactions are rarer and larger: they rewrite less, but need more disk space.
+  // From one shape to the next, compactions are rarer and larger: they rewrite less, but need more
+  // disk space. With kLoading, so many flushed files wait that reads become slower.
+  enum class Shape { kSmall, kLarge, kLoading };
   // Thread-safe; waits for the disk.
-  absl::Status SetLarge(bool large);
+  absl::Status SetShape(Shape shape);
+  // The number of reads since the previous call, counted up to kCountedReadsMax. Thread-safe.
+  int TakeReads() { return reads_.exchange(0); }
+  static constexpr int kCountedReadsMax = 256;
   // The part of ApproximateBytes that is in blob files. Thread-safe.
   uint64_t BlobBytes(std::string_view begin, std::string_view end) const;
 
@@ -137,7 +147,8 @@ class RocksEngine : public Engine {
       std::make_shared<std::atomic<uint64_t>>();
   const std::shared_ptr<raft::DatabaseLoad> load_ = std::make_shared<raft::DatabaseLoad>();
   const std::shared_ptr<UnflushedDeletes> deletes_ = std::make_shared<UnflushedDeletes>();
-  std::shared_ptr<rocksdb::EventListener> spare_time_;  // may be null
+  const std::shared_ptr<raft::CompactionPace> pace_ = std::make_shared<raft::CompactionPace>();
+  mutable std::atomic<int> reads_ = 0;
   std::unique_ptr<rocksdb::DB> db_;
   // An iterator that is kept for the next look-up of one key, and how often its loop has written
   // since.
@@ -153,8 +164,7 @@ class RocksEngine : public Engine {
   }
   mutable std::vector<Kept> kept_ = std::vector<Kept>(1);
   std::atomic<uint64_t> next_staging_ = 1;
-  // In progress. Each holds up all writers, so loops write later.
-  std::atomic<int> ingestions_ = 0;
+  WriteGate write_gate_;
 };
 
 }  // namespace kvd::storage

@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
-#include "raft/rocks/spare_time.h"
 
 namespace kvd {
 namespace {
@@ -87,16 +86,14 @@ void DiskFull::BallastForGood(int n, uint64_t left_mb) {
   auto quiet_since = Clock::now();
   uint64_t least = free_mb();
   EXPECT_TRUE(MiniCluster::Await([&] {
-    // On a busy machine a compaction, which has idle priority, can stand still for long,
-    // also before it has begun.
+    // On a busy machine, a compaction may be due for long before it begins.
     bool compacts = cluster_->Metric(n, "kvd_rocksdb_running_compactions") > 0 ||
                     cluster_->Metric(n, "kvd_rocksdb_pending_compaction_bytes") > 0;
     if (compacts || free_mb() + 4 < least) {
       least = free_mb();
       quiet_since = Clock::now();
     }
-    // The compaction of a load begins only after a pause.
-    return Clock::now() > quiet_since + raft::kLoadPause + kQuiet;
+    return Clock::now() > quiet_since + kQuiet;
   }));
   quiet_since = Clock::now();
   EXPECT_TRUE(MiniCluster::Await([&] {

@@ -38,7 +38,7 @@ class Watcher {
   void Watch() {
     while (!stop_ && problem_.empty()) {
       problem_ = Scan();
-      // Jobs run at idle priority, and would hardly advance beside scans without a pause.
+      // Jobs are paced, and would hardly advance beside scans without a pause.
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
     ended_ = true;

@@ -67,7 +67,11 @@ TEST_F(CrashMarksTest, TheAttemptInWhoseThreadTheSignalCameIsBlamed) {
   EXPECT_EQ(left[kFirst].first, Outcome::kCrashed);
   EXPECT_THAT(left[kFirst].second, HasSubstr("signal 6"));
   EXPECT_EQ(Left().size(), 1u) << "until it is settled";
-  CrashMarks(path(), 2).Settle(kFirst);
+  {
+    CrashMarks marks(path(), 2);
+    marks.Settle(kFirst);
+    marks.WriteSettled();
+  }
   EXPECT_THAT(Left(), IsEmpty());
 }
 

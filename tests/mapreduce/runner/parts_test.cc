@@ -9,10 +9,10 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "mapreduce/runner/resources/attempt_priority.h"
-#include "mapreduce/runner/resources/floor.h"
 #include "mapreduce/runner/resources/job_files.h"
 #include "mapreduce/runner/resources/job_logs.h"
 #include "mapreduce/runner/thread_runner.h"
+#include "mapreduce/worker/host/worker_process.h"
 #include "tests/scratch_directory.h"
 
 namespace kvd::jobs {
@@ -85,7 +85,6 @@ TEST(RunnerOptionsTest, WrongOnesAreNamed) {
   EXPECT_THAT(std::string(Validate(options).message()), HasSubstr("floor_percent is 101"));
 }
 
-// Beside threads that take all processors the idle class has less than a hundredth of one.
 TEST(PaceTest, AnotherJobGetsATurnBesideAnEndlessAttempt) {
   Pace pace(1);
   Cancellation never;
@@ -105,51 +104,29 @@ TEST(HeadStartTest, IsBoundedForAJobAndForASubmitter) {
   EXPECT_TRUE(head_start.Spend(JobId(102), "a", half, now + std::chrono::seconds(4)));
 }
 
-TEST(HeadStartTest, AQueryBecomesIdleAfterItsAllowance) {
+TEST(HeadStartTest, AQueryBecomesBackgroundWorkAfterItsAllowance) {
   HeadStart head_start;
   Pace pace(1);
-  Floor floor(0);
   Cancellation never;
   JobSpec spec;
   spec.query.text = "SELECT 1";
   const Assignment assignment{.spec = std::make_shared<JobSpec>(spec)};
   std::thread([&] {
     int inherited = sched_getscheduler(0);
-    AttemptPriority priority({&head_start, &pace, &floor}, &assignment, &never);
+    AttemptPriority priority({&head_start, &pace}, &assignment, &never);
     EXPECT_EQ(sched_getscheduler(0), inherited);
     head_start.Spend(assignment.id.job, "", HeadStart::kJobAllowance, MonotonicTime());
     EXPECT_TRUE(priority.Pause().ok());
-    EXPECT_EQ(sched_getscheduler(0), SCHED_IDLE);
+    EXPECT_EQ(sched_getscheduler(0), SCHED_BATCH);
   }).join();
 }
 
-TEST(FloorTest, AThreadGetsItsShareOfABusyMachine) {
-  if (!Floor::IsPossible()) GTEST_SKIP() << "a priority can't be raised here";
-  constexpr std::chrono::milliseconds kEnough{200};
-  std::atomic<bool> stop{false};
-  std::vector<std::thread> busy;
-  for (unsigned i = 0; i < 2 * std::thread::hardware_concurrency(); ++i) {
-    busy.emplace_back([&stop] {
-      while (!stop) {
-      }
-    });
-  }
-  Floor floor(10);
-  auto begin = std::chrono::steady_clock::now();
-  std::thread poor([&] {
-    floor.EnterThread();
-    timespec ran;
-    do {
-      clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ran);
-    } while (ran.tv_sec == 0 && ran.tv_nsec < std::chrono::nanoseconds(kEnough).count());
-    floor.LeaveThread();
-  });
-  poor.join();
-  auto took = std::chrono::steady_clock::now() - begin;
-  stop = true;
-  for (std::thread& thread : busy) thread.join();
-  // A tenth of a processor for 200 ms is two seconds. Without a floor it is a hundred.
-  EXPECT_LT(took, std::chrono::seconds(30));
+TEST(NiceForShareTest, AWorkerKeepsItsFloorBesideABusyThread) {
+  EXPECT_EQ(mapreduce::NiceForShare(0), 19);
+  // Linux weighs these two with 56 and 423, and a normal thread with 1,024.
+  EXPECT_EQ(mapreduce::NiceForShare(0.05), 13);
+  EXPECT_EQ(mapreduce::NiceForShare(0.25), 4);
+  EXPECT_EQ(mapreduce::NiceForShare(1), 0);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Programs that do not keep to the protocol: the store's side stays as it is, and within its time.
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <fstream>
@@ -135,7 +136,7 @@ TEST_F(LaunchTest, ProcessesRunAtIdlePriorityAndEndWithTheirSession) {
   ASSERT_TRUE(session.ok()) << session.status();
   pid_t pid = (*session)->pid();
   EXPECT_EQ(getsid(pid), pid);
-  EXPECT_EQ(sched_getscheduler(pid), SCHED_IDLE);
+  EXPECT_EQ(getpriority(PRIO_PROCESS, static_cast<id_t>(pid)), kNiceMax);
   EXPECT_EQ(FileOf(pid, "oom_score_adj"), "1000\n");
   EXPECT_THAT(FileOf(pid, "status"), HasSubstr("NoNewPrivs:\t1"));
   EXPECT_THAT(FileOf(pid, "status"), HasSubstr("Seccomp:\t2"));

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/foundation/runtime/random.h"
-#include "raft/rocks/spare_time.h"
+#include "raft/rocks/compaction_pace.h"
 #include "server/storage/engine/middle.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"

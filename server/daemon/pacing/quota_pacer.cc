@@ -1,4 +1,4 @@
-#include "server/daemon/quota_pacer.h"
+#include "server/daemon/pacing/quota_pacer.h"
 
 #include <algorithm>
 #include <ctime>
