@@ -20,12 +20,13 @@ build=(g++ clang-19 cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-de
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libpg-query-dev tzdata libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libboost-dev
+  libgoogle-perftools-dev
   libcurl4-openssl-dev libexpat1-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl
   esbuild node-react node-react-dom node-chart.js node-d3-dsv node-diff)
 release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
 tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3 python3-grpcio python3-protobuf git prometheus
-  xz-utils zstd iproute2 nftables iptables strace elfutils e2fsprogs mount util-linux openssl jq
+  xz-utils zstd iproute2 nftables iptables strace elfutils google-perftools e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-google-grpc-dev golang-google-protobuf-dev golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
   chromium-headless-shell chromium-driver python3-selenium postgresql python3-psycopg2)
@@ -66,7 +67,7 @@ $0: nothing is installed on this system (${system:-unknown}), only on Debian 12 
   libraries  gRPC 1.51, Protobuf 3.21, Abseil 20220623, RocksDB 7.8, OpenSSL 3, prometheus-cpp 1.0, or later versions;
              Boost 1.74 (headers), bzip2, CLI11, Expat, ISA-L, libcurl 7.88, libedit, libpg_query 15, Lua 5.4 (static),
              LZ4, nlohmann-json, RE2, simdjson, spdlog, xxHash, xz, zlib, zstd, and static glibc and libstdc++;
-             jemalloc is optional
+             jemalloc and gperftools are optional
   console    optional: run "npm ci" in server/console/web
 Debian's names for "$1": ${wanted[*]}
 END

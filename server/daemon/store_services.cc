@@ -55,6 +55,7 @@ StoreServices::StoreServices(const Sources& s)
       bulk_(s.loop, &s.node->caller(), s.metrics),
       backups_(s.node),
       jobs_(s.loop, s.node, s.jobs),
+      profiler_(s.loop),
       monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s), s.requests,
                policy_.rules),
       stores_(s.node),
@@ -73,6 +74,7 @@ StoreServices::StoreServices(const Sources& s)
     kv_.back()->set_delete_all_guard(std::bind_front(service::GuardDeleteAll, s.loop, s.node));
     kv_.back()->set_round_trips([hosts = s.hosts, i] { return hosts->host(i)->RoundTrips(); });
   }
+  monitor_.take_profile = std::bind_front(&Profiler::Take, &profiler_);
   raft_.set_caller_check([this](const grpc::ServerContext& context) {
     return service::ToGrpc(gates_[0]->CheckStore(context, "RaftTransport"));
   });
@@ -109,6 +111,7 @@ void StoreServices::Stop() {
   backups_.Stop();
   jobs_.Stop();
   monitor_.Stop();
+  profiler_.Stop();
   stores_.Stop();
   raft_.Stop();
   health_.Stop();

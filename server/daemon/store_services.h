@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/host/host_set.h"
+#include "server/daemon/diagnostics/profiler.h"
 #include "server/daemon/disk/disk_room.h"
 #include "server/daemon/group_loops.h"
 #include "server/daemon/store_network.h"
@@ -84,6 +85,7 @@ class StoreServices {
   service::BulkService bulk_;
   service::BackupServices backups_;
   service::JobsService jobs_;
+  Profiler profiler_;
   monitor::MonitorService monitor_;
   service::StoreService stores_;
   raft::GrpcTransportService raft_;

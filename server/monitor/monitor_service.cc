@@ -97,6 +97,16 @@ void MonitorService::Disconnect(const service::Peer& peer, v1::DisconnectRequest
       });
 }
 
+void MonitorService::Profile(v1::ProfileRequest* request,
+                             const service::Answer<v1::ProfileResponse>& respond) const {
+  take_profile(*request, [respond](absl::StatusOr<std::string> profile) {
+    if (!profile.ok()) return respond(profile.status(), nullptr);
+    v1::ProfileResponse response;
+    response.set_profile(*std::move(profile));
+    respond(absl::OkStatus(), &response);
+  });
+}
+
 void MonitorService::Stop() {
   stopped_ = true;
   recorder_.Stop();

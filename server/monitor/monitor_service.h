@@ -26,6 +26,10 @@ class MonitorService {
   void Stop();
   void Collect(service::Metrics* metrics);
 
+  // Takes a profile of the process. Set before Start.
+  std::function<void(const v1::ProfileRequest&, std::function<void(absl::StatusOr<std::string>)>)>
+      take_profile;
+
  private:
   void GetCaller(const service::Peer& peer, v1::GetCallerRequest* request,
                  const service::Answer<v1::GetCallerResponse>& respond) const;
@@ -36,6 +40,8 @@ class MonitorService {
                    const service::Answer<v1::ListClientsResponse>& respond);
   void Disconnect(const service::Peer& peer, v1::DisconnectRequest* request,
                   const service::Answer<v1::DisconnectResponse>& respond);
+  void Profile(v1::ProfileRequest* request,
+               const service::Answer<v1::ProfileResponse>& respond) const;
   v1::GetCallerResponse Describe(const service::Peer& peer) const;
   v1::ListReplicasResponse OwnReplicas() const;
   v1::ListReplicasResponse AllReplicas(PeerCalls::Results<v1::ListReplicasResponse> results) const;

@@ -90,7 +90,7 @@ TABLE = [
     ("Access.ChangeAccess Jobs.SetJobSetting Cluster.TransferLeadership Cluster.ChangeMembership "
      "Cluster.StartVerification Cluster.GetVerification Cluster.RecoverGroup Controller.Begin "
      "Controller.Cancel Controller.SetStoreState Controller.SetSetting Controller.Scatter "
-     "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect "
+     "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect Monitor.Profile "
      "Backups.ChangeSchedule BackupTasks.Run BackupTasks.Restore Standby.ChangeStandby", {}, ADMIN),
     ("Stores.Call RaftTransport.Messages RaftTransport.Snapshots", {}, STORE),
     ("Cluster.Join", {"cluster_id": 1}, STORE),

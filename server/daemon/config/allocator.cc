@@ -20,4 +20,9 @@ void PurgeArenas() {
   if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
 }
 
+bool DumpHeapSamples(const char* path) {
+  return mallctl != nullptr &&
+         mallctl("prof.dump", nullptr, nullptr, static_cast<void*>(&path), sizeof path) == 0;
+}
+
 }  // namespace kvd::server

@@ -7,5 +7,7 @@ namespace kvd::server {
 void UseOwnArena();
 // Returns the free pages of all arenas. An arena does so itself only while it is in use.
 void PurgeArenas();
+// Writes the sampled allocations to a file. Returns false if jemalloc takes no samples.
+bool DumpHeapSamples(const char* path);
 
 }  // namespace kvd::server

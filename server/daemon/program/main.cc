@@ -9,10 +9,12 @@ extern "C" ssize_t recvmsg(int fd, msghdr* message, int flags) {
 }
 
 // Read by jemalloc, if it is the allocator: more shared arenas would only hold more memory, and
-// GroupLoops adds one for each loop. Freed memory is returned within a second.
+// GroupLoops adds one for each loop. Freed memory is returned within a second. Heap profiles
+// sample one allocation for each 4 MiB.
 extern "C" {
 extern const char* malloc_conf;
-const char* malloc_conf = "narenas:2,dirty_decay_ms:1000,muzzy_decay_ms:0";
+const char* malloc_conf =
+    "narenas:2,dirty_decay_ms:1000,muzzy_decay_ms:0,prof:true,lg_prof_sample:22";
 }
 
 int main(int argc, char** argv) { return kvd::server::RunProgram(argc, argv); }

@@ -14,7 +14,8 @@ DONE_OR_REFUSED = [0, 2, 5]
 READ_ONLY = ["status", "store list", "store show 1", "group list", "group show 1", "shard list",
              "shard show 1", "config list", "config show 1", "op list --all", "setting list",
              "explain shard 1", "member list", "top --times 1", "job functions",
-             "job setting list", "doctor", "recover --plan", "debug bundle"]
+             "job setting list", "doctor", "recover --plan", "debug bundle",
+             "debug bundle --profile-seconds 1", "debug profile 1 --heap"]
 
 
 @step("shard split, Controller.Begin", 2, boundary=BOUNDARIES)
@@ -150,7 +151,7 @@ def check_health(world):
 @step("status, store list, store show, group list, group show, shard list, shard show, "
       "config list, config show, op list, setting list, explain shard, member list, top, "
       "job functions, job setting list, doctor, recover, debug bundle, Cluster.Status, "
-      "Cluster.Members, "
+      "Cluster.Members, debug profile, Monitor.Profile, "
       "Controller.ListStores, Controller.ListGroups, Controller.Query, Controller.DescribeShard, "
       "Controller.ListConfigs, Controller.ListOperations, Controller.ListSettings, "
       "Controller.Explain, Jobs.ListFunctions, Jobs.ListJobSettings", 2, command=READ_ONLY)
