@@ -26,11 +26,13 @@ packages=(libabsl-dev libgrpc-dev libprotobuf-dev librocksdb-dev libcli11-dev li
 # The name of Boost's package contains its version.
 packages+=("$(dpkg-query -S /usr/include/boost/beast.hpp | sed 's/:.*//')")
 mkdir "$root/lib"
+# kvd loads this library for its first CPU profile.
+profiler=$(g++ -print-file-name=libprofiler.so.0)
 while read -r library; do
   case ${library##*/} in libc.so.* | libm.so.* | libmvec.so.* | libdl.so.* | libpthread.so.* | librt.so.* | libresolv.so.*) continue ;; esac
   install -m 644 "$library" "$root/lib"
   packages+=("$(dpkg-query -S "*/$(basename "$(realpath "$library")")" | sed -n '1s/:.*//p')")
-done < <(ldd "$build/bin/kvd" "$build/bin/kvctl" | awk '$2 == "=>" { print $3 }' | sort -u)
+done < <(echo "$profiler"; ldd "$build/bin/kvd" "$build/bin/kvctl" "$profiler" | awk '$2 == "=>" { print $3 }' | sort -u)
 # Unlike RUNPATH, RPATH also applies to the libraries of libraries, and precedes LD_LIBRARY_PATH. kvd-worker is static.
 for program in kvd kvctl; do
   patchelf --force-rpath --set-rpath "\$ORIGIN/../lib" "$root/bin/$program"

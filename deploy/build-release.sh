@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds the fastest programs, and makes all artifacts of a release: the archive, the Debian packages,
-# the Helm chart, and SHA256SUMS. Takes about 40 minutes of CPU time.
+# their symbols, the Helm chart, and SHA256SUMS. Takes about 40 minutes of CPU time.
 #
 #   deploy/build-release.sh [OUTPUT_DIRECTORY]      by default .build/release/packages; earlier artifacts in it are replaced
 set -euo pipefail
@@ -24,10 +24,11 @@ trap 'rm -rf "$stage"' EXIT
 cpack --config $build/CPackConfig.cmake -B "$stage" >/dev/null
 rm -r "$stage/_CPack_Packages"
 deploy/build-archive.sh $build "$stage" >/dev/null
+deploy/build-symbols.sh $build "$stage" >/dev/null
 version=$($build/bin/kvd --version | cut -d ' ' -f 2)
 tar -C deploy --sort=name --owner=0 --group=0 --transform 's,^helm,kvd,' -czf "$stage/kvd-$version.tgz" helm
 
 mkdir -p "$output"
-rm -f "$output"/{kvd,kvctl,libkvd-dev}_*.deb "$output"/kvd-*-linux-*.tar.gz "$output"/kvd-*.tgz
+rm -f "$output"/{kvd,kvctl,libkvd-dev}_*.deb "$output"/kvd-*-linux-*.tar.gz "$output"/kvd-*.tgz "$output"/symbols-kvd-*.tar.gz
 cp "$stage"/* "$output"
 (cd "$stage" && sha256sum -- *) | tee "$output/SHA256SUMS"

@@ -14,13 +14,20 @@ DESTDIR=$work/package cmake --install "$1" --prefix /usr --component service >/d
 cp "$tests/main_job.sh" "$work"
 chmod -R a+rX,a-w "$work"
 
-for file in LICENSE docs/README.md docs/operations/runbook.md licences/librocksdb-dev share/bash-completion/completions/kvctl share/zsh/site-functions/_kvctl; do
+for file in lib/libprofiler.so.0 LICENSE docs/README.md docs/operations/runbook.md licences/librocksdb-dev share/bash-completion/completions/kvctl share/zsh/site-functions/_kvctl; do
   [ -s "$root/$file" ] || { echo "not in the archive: $file"; exit 1; }
 done
 [ -s "$work/package/usr/share/doc/kvd/runbook.md" ] || { echo "not in the package: runbook.md"; exit 1; }
 PYTHONPATH=$tests/../docs python3 -B "$tests/shipped_links.py" "$root" "$work/package/usr/share/doc/kvd"
 outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|resolv)\.so' || true)
 [ -z "$outside" ] || { printf 'libraries outside of the archive:\n%s\n' "$outside"; exit 1; }
+
+nm "$root/bin/kvd" | grep RunProgram >/dev/null || { echo "kvd has no function names for its stack traces"; exit 1; }
+id=$(readelf --notes "$root/bin/kvctl" | sed -n 's/.*Build ID: //p')
+symbols=$(mktemp -d)
+tar -C "$symbols" -xzf "$("$tests/../../deploy/build-symbols.sh" "$1" "$symbols")"
+nm "$symbols/.build-id/${id:0:2}/${id:2}.debug" | grep AddDebugCommand >/dev/null || { echo "no symbols for kvctl"; exit 1; }
+rm -r "$symbols"
 
 as_user=()
 [ "$(id -u)" != 0 ] || as_user=(setpriv --reuid=54321 --regid=54321 --clear-groups)
