@@ -35,6 +35,7 @@ class Endurance:
         self.failures: list[str] = []
         self.steps: dict[str, Figures] = {}
         self.load: str | None = None
+        self.logged_stalls: set[str] = set()
 
     def wait(self, condition: Callable[[], bool], stable_s: float = 0) -> float:
         """The seconds until the condition began to hold for `stable_s`."""
@@ -75,6 +76,7 @@ class Endurance:
             worst = min(sum(counts[i:i + 10]) for i in range(len(counts) - 9))
             figures["worst_10s"] = worst / 10 / self.rate
         figures.update(elections=used["elections"] - used["transfers"],
+                       stalls=used["code_stalls"] + used["disk_stalls"],
                        transfers=used["transfers"], snapshots=used["snapshots"],
                        snapshot_mib=used["snapshot_bytes"] // MIB,
                        moved_mib=used["moved_bytes"] // MIB, written_mib=used["written"] // MIB,
@@ -83,6 +85,11 @@ class Endurance:
         note(name, *(f"{key}={round(value, 2)}" for key, value in figures.items()))
         if self.verbose:
             note("longest ms in each second:", *report["longest_ms"])
+            for n in self.cluster.running():
+                for line in self.cluster.log(n).splitlines():
+                    if " stall " in line and line not in self.logged_stalls:
+                        self.logged_stalls.add(line)
+                        note(f"store {n}:", line)
 
     def judge(self, report: Result) -> None:
         if report["wrong"] or report["error"]:
@@ -101,7 +108,11 @@ class Endurance:
             writes = self.cluster.command(in_flight=0)["writes"]
         self.rate = self.rate or figures["rate"] / 2
         self.cluster.written_when_quiet()
-        figures["written"] = self.cluster.counters()["written"] / 3 / (writes * VALUE_BYTES)
+        used = self.cluster.counters()
+        figures["written"] = used["written"] / 3 / (writes * VALUE_BYTES)
+        figures["cpu_us"] = used["cpu"] * 1e6 / writes
+        note(f"with later compactions: written={figures['written']:.2f}",
+             f"cpu_us={figures['cpu_us']:.1f}")
 
     def step_steady(self, load: str = "half") -> None:
         with self.measure(f"steady-{load}", load):
@@ -200,8 +211,10 @@ class Endurance:
                    of.get("worst_10s"),
                    of["p99_ms"] / steady if steady and "worst_10s" in of else None]
         elections = sum(of["elections"] for of in self.steps.values())
+        stalls = sum(of["stalls"] for of in self.steps.values())
         yield (f"Half load is {self.rate:,.0f} requests a second. No request failed. "
-               f"There were {elections:.0f} elections, including those after kills.")
+               f"There were {elections:.0f} elections, including those after kills, "
+               f"and {stalls:.0f} stalls of 250 ms or more by code or disk.")
 
 
 @benchmark(*COLUMNS, minutes=20,
@@ -225,5 +238,5 @@ def endurance(gb: float = 2.0, memory_gb: float = 0.0, half_rate: float = 0.0,
 @benchmark(*COLUMNS, minutes=75, smoke={"gb": 0.01, "half_rate": 300, "absence": 2})
 def endurance_large(gb: float = 8.0, memory_gb: float = 2.0, half_rate: float = 1800.0,
                     absence: float = 60.0) -> Rows:
-    """As `endurance` without the drain, with four times as much data as memory. Requires root."""
-    yield from endurance(gb, memory_gb, half_rate, absence, timeout=3600.0, steps=STEPS[:-1])
+    """As `endurance`, with four times as much data as memory. Requires root."""
+    yield from endurance(gb, memory_gb, half_rate, absence, timeout=3600.0)

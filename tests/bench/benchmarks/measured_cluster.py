@@ -13,7 +13,9 @@ COUNTERS = {"kvd_raft_elections_won_total": "elections",
             "kvd_raft_transfers_received_total": "transfers",
             "kvd_raft_snapshots_installed_total": "snapshots",
             "kvd_snapshot_sent_bytes_total": "snapshot_bytes",
-            "kvd_migration_bytes_total": "moved_bytes"}
+            "kvd_migration_bytes_total": "moved_bytes",
+            'kvd_loop_stalls_total{cause="code"}': "code_stalls",
+            'kvd_loop_stalls_total{cause="disk"}': "disk_stalls"}
 
 
 class MeasuredCluster(Kvd):

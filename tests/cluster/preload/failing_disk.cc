@@ -1,7 +1,7 @@
 // Loaded into a store before all else, makes reads, writes or syncs of some files fail with EIO, as
 // a bad disk does. A file (FAILING_DISK_FILE) says which, read each time: a letter, r for pread, w
-// for write or s for fsync, then a part of the path. Nothing fails while it is missing or empty.
-// Allocates nothing.
+// for write or s for fsync, then a part of the path. With the letter p, syncs wait instead, until
+// the file changes. Nothing fails while it is missing or empty. Allocates nothing.
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,11 +17,13 @@ bool Fails(char call, int fd) {
   const char* switch_path = getenv("FAILING_DISK_FILE");
   if (switch_path == nullptr) return false;
   int before = errno;
-  int switch_fd = open(switch_path, O_RDONLY | O_CLOEXEC);
+  // Direct system calls are not reported as blocking calls of a loop (blocking_calls.cc).
+  auto switch_fd =
+      static_cast<int>(syscall(SYS_openat, AT_FDCWD, switch_path, O_RDONLY | O_CLOEXEC));
   errno = before;
   if (switch_fd < 0) return false;
   char wanted[512] = {};
-  ssize_t bytes = read(switch_fd, wanted, sizeof wanted - 1);
+  ssize_t bytes = syscall(SYS_read, switch_fd, wanted, sizeof wanted - 1);
   close(switch_fd);
   if (bytes < 2 || wanted[0] != call) return false;
   char link[64];
@@ -30,6 +32,10 @@ bool Fails(char call, int fd) {
   ssize_t length = readlink(link, path, sizeof path - 1);
   errno = before;
   return length > 0 && strstr(path, wanted + 1) != nullptr;
+}
+
+void AwaitDisk(int fd) {
+  while (Fails('p', fd)) usleep(5000);
 }
 
 ssize_t Read(int fd, void* buffer, size_t bytes, off64_t at) {
@@ -53,7 +59,13 @@ ssize_t write(int fd, const void* buffer, size_t bytes) {
   return -1;
 }
 
+int fdatasync(int fd) {
+  AwaitDisk(fd);
+  return static_cast<int>(syscall(SYS_fdatasync, fd));
+}
+
 int fsync(int fd) {
+  AwaitDisk(fd);
   if (!Fails('s', fd)) return static_cast<int>(syscall(SYS_fsync, fd));
   errno = EIO;
   return -1;
