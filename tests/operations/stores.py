@@ -39,6 +39,16 @@ def run(*words, code=0, text="", **options):
     return done.stdout if code == 0 else both
 
 
+def unprivileged(command):
+    """Runs a store as an ordinary user, as in production, but with access to the files of root. A
+    command that begins with another program chooses its own privileges."""
+    if os.geteuid() != 0 or pathlib.Path(command[0]).name != "kvd":
+        return command
+    return ["setpriv", "--reuid=54320", "--regid=54320", "--clear-groups",
+            "--inh-caps=-all,+dac_override", "--ambient-caps=+dac_override",
+            "--securebits=+no_setuid_fixup", *command]  # else access() ignores the capability
+
+
 class Cluster(contextlib.ExitStack):
     """Stores are numbered from 1. All processes and files end with it."""
 
@@ -111,7 +121,8 @@ class Cluster(contextlib.ExitStack):
         path.unlink(missing_ok=True)  # The kept log of an earlier start must not be truncated.
         with open(path, "w") as log:
             failures.keep_log(path)
-            self.processes[n] = self.spawn(*self.kvd(n), *flags, stdout=log, stderr=log)
+            self.processes[n] = self.spawn(*unprivileged(self.kvd(n)), *flags,
+                                           stdout=log, stderr=log)
         until(lambda: "serving address" in self.log(n) or self.processes[n].poll() is not None,
               interval=0.01)
         assert self.processes[n].poll() is None, self.log(n)

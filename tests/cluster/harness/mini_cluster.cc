@@ -178,7 +178,7 @@ void MiniCluster::LaunchWith(int n, const std::vector<std::string>& flags,
   words.insert(words.end(), {KvdPath(), "--listen", Address(n), "--data-dir", DataDir(n)});
   words.insert(words.end(), flags.begin(), flags.end());
   KeepLog(LogPath(n));
-  stores_[Slot(n)].pid = Spawn(words, LogPath(n));
+  stores_[Slot(n)].pid = Spawn(Unprivileged(words), LogPath(n));
 }
 
 void MiniCluster::MoveAll() {

@@ -30,6 +30,15 @@ std::vector<std::string> LoopFlags() {
   return loops == nullptr ? std::vector<std::string>() : std::vector<std::string>{"--loops", loops};
 }
 
+std::vector<std::string> Unprivileged(std::vector<std::string> words) {
+  if (geteuid() != 0 || words[0] != KvdPath()) return words;
+  // Without the last flag, access() would ignore the capability.
+  words.insert(words.begin(), {"/usr/bin/setpriv", "--reuid=54320", "--regid=54320",
+                               "--clear-groups", "--inh-caps=-all,+dac_override",
+                               "--ambient-caps=+dac_override", "--securebits=+no_setuid_fixup"});
+  return words;
+}
+
 pid_t Spawn(const std::vector<std::string>& words, const std::string& output_path,
             const std::string& input_path) {
   pid_t pid = fork();

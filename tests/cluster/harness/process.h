@@ -14,6 +14,11 @@ std::string KvctlPath();
 // Flags for the stores of every cluster: --loops, if KVD_TEST_LOOPS is set.
 std::vector<std::string> LoopFlags();
 
+// A command that runs a store as an ordinary user, as in production, but with access to the files
+// of root. A command that begins with another program chooses its own privileges, and stays as it
+// is.
+std::vector<std::string> Unprivileged(std::vector<std::string> words);
+
 // Starts a program; words[0] is its path. Its output is appended to `output_path`.
 pid_t Spawn(const std::vector<std::string>& words, const std::string& output_path,
             const std::string& input_path = "/dev/null");
