@@ -4,6 +4,14 @@ kvd_folder(harness
   DEPS kvd_client kvd_proto kvd_proto_foundation_runtime kvd_check kvd_test_paths GTest::gtest
   PRIVATE_DEPS kvd_client_tools_admin kvd_raft_rocks)
 add_dependencies(kvd_tests_cluster_harness kvd kvctl)
+# A sanitizer replaces the same functions of the C library.
+if(NOT KVD_SANITIZE)
+  add_library(kvd_blocking_calls OBJECT preload/blocking_calls.cc)
+  target_include_directories(kvd_blocking_calls PRIVATE ${PROJECT_SOURCE_DIR})
+  target_compile_options(kvd_blocking_calls PRIVATE ${KVD_OPTIMISE_HOT} -U_FORTIFY_SOURCE)
+  target_link_libraries(kvd_blocking_calls PRIVATE kvd_options)
+  target_sources(kvd PRIVATE $<TARGET_OBJECTS:kvd_blocking_calls>)
+endif()
 kvd_test(health_cluster_test SRCS stores/health_cluster_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(durability_test SRCS disk/durability_test.cc DEPS kvd_tests_cluster_harness)
 kvd_test(growth_test SRCS stores/growth_test.cc DEPS kvd_tests_cluster_harness)

@@ -7,6 +7,7 @@
 The test gets two variables. It links the logs of its stores into the folder KVD_TEST_LOGS, and
 runs the command KVD_ON_FAILURE when a case fails. If the test fails or exceeds KVD_TEST_TIMEOUT,
 that folder is kept below BUILD_DIRECTORY/failures. The durations go to BUILD_DIRECTORY/times.
+A test also fails if a store has reported a blocking call of a loop in that folder.
 """
 import contextlib
 import ctypes
@@ -23,6 +24,7 @@ import time
 SKIPPED = 77
 SEEDS = {"@SEED@": "KVD_SEED", "@PROCESS_SEED@": "KVD_PROCESS_SEED"}
 CAPTURES_MAX = 3  # later failures of a test mostly follow from the first
+REPORT_CHARACTERS_MAX = 8000
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -73,8 +75,8 @@ def end_descendants() -> None:
 def run(command: list[str], scratch: str, logs: str) -> int:
     """Returns the exit code of the test."""
     on_failure = [sys.executable, "-I", os.path.abspath(__file__), "--stacks", str(os.getpid())]
-    # Linux shares the CPU equally between sessions (autogroups). The jobs and compactions of a
-    # store, which run at idle priority, then yield only to their own test.
+    # Linux shares the CPU equally between sessions (autogroups). The worker processes of a
+    # store, which have a low priority, then yield only to their own test.
     test = subprocess.Popen(command, start_new_session=True, env=os.environ | {
         "TMPDIR": scratch, "KVD_TEST_LOGS": logs,
         "KVD_ON_FAILURE": shlex.join([*on_failure, logs])})
@@ -95,6 +97,16 @@ def run(command: list[str], scratch: str, logs: str) -> int:
         print(f"\nThe test was ended by {signal.Signals(-code).name}.", flush=True)
         write_stacks(os.getpid(), logs)
     return code if code >= 0 else 1
+
+
+def print_blocking_calls(logs: str) -> bool:
+    """Prints the first reports of tests/cluster/preload/blocking_calls.cc, if there are any."""
+    try:
+        with open(f"{logs}/blocking-calls.txt", errors="replace") as reports:
+            print("\n", reports.read(REPORT_CHARACTERS_MAX), sep="")
+    except FileNotFoundError:
+        return False
+    return True
 
 
 def explain(build: str, name: str, seeds: list[str], logs: str) -> None:
@@ -132,6 +144,8 @@ def main(build: str, name: str, command: list[str]) -> int:
             os.chmod(folder, 0o1777)
         code = run(command, scratch, logs)
         end_descendants()
+        if print_blocking_calls(logs):
+            code = 1
         if code not in (0, SKIPPED):
             explain(build, name, seeds, logs)
     finally:

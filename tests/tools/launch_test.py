@@ -51,5 +51,9 @@ class Launch(unittest.TestCase):
         self.assertIn("not ended within 2 s", self.launch("wait", code=1, KVD_TEST_TIMEOUT="2"))
         self.assertIn("./kvd 600", self.kept()["stacks-1.txt"])
 
+    def test_a_blocking_call_of_a_loop_fails_the_test(self):
+        report = "echo A loop has called fsync >$KVD_TEST_LOGS/blocking-calls.txt"
+        self.assertIn("A loop has called fsync", self.launch(report, code=1))
+
     def test_a_crash_is_named(self):
         self.assertIn("ended by SIGKILL", self.launch("kill -KILL $$", code=1))

@@ -50,10 +50,10 @@ long Kernel(long number, const long (&a)[6]) {
 int64_t JumpSeconds() {
   const char* path = getenv("WALL_CLOCK_FILE");
   if (path == nullptr) return 0;
-  int fd = open(path, O_RDONLY | O_CLOEXEC);
+  auto fd = static_cast<int>(syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC));
   if (fd < 0) return 0;
   char text[16] = {};
-  ssize_t bytes = read(fd, text, sizeof text - 1);
+  ssize_t bytes = syscall(SYS_read, fd, text, sizeof text - 1);
   close(fd);
   return bytes > 0 ? strtol(text, nullptr, 10) : 0;
 }
