@@ -96,7 +96,10 @@ std::string FaultPointCoverage::ToString(size_t points, bool all) const {
 FaultPoints::FaultPoints(Random random, size_t points) : random_(random), points_(points) {
   anywhere_ = random_.Chance(0.3) ? 1.0 / 3000 : 0;
   for (size_t i = 0; i < points_; ++i) {
-    if (!IsRare(static_cast<FaultPoint>(i))) continue;
+    auto point = static_cast<FaultPoint>(i);
+    // A single group has few elections in a seed.
+    bool seldom = point == FaultPoint::kBecameLeader && points_ == kGroupFaultPointCount;
+    if (!seldom && !IsRare(point)) continue;
     crash_due_[i] = random_.Chance(kRareSeeds);
     delay_due_[i] = random_.Chance(kRareSeeds);
   }
