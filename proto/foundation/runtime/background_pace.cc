@@ -55,10 +55,11 @@ void ScheduleAsBackground() {
 void SetCpuPressure(double pressure) { cpu_pressure.store(pressure, std::memory_order_relaxed); }
 double CpuPressure() { return cpu_pressure.load(std::memory_order_relaxed); }
 
+// A negative result is the time by which the thread is behind its share.
 Duration BackgroundSleep(double pressure, double floor, Duration cpu_time, Duration elapsed) {
   double share = std::pow(std::clamp(floor, kPacedShareMin, 1.0), pressure);
   auto period = std::chrono::duration_cast<Duration>(cpu_time / share);
-  return std::clamp(period - elapsed, Duration::zero(), kPacedSleepMax);
+  return std::clamp(period - elapsed, -kPacedSleepMax, kPacedSleepMax);
 }
 
 void PaceBackground(double floor) {
@@ -72,7 +73,7 @@ void PaceBackground(double floor) {
   Duration cpu_time = CpuTimeOfThread();
   Duration sleep = BackgroundSleep(pressure, floor, cpu_time - cpu_time_before, now - unit_began);
   std::this_thread::sleep_for(sleep);
-  // A late wake-up shortens the next sleep, so that the thread gets its floor.
+  // Time without a CPU shortens later sleeps, so that the thread gets its floor.
   unit_began = now + sleep;
   cpu_time_before = cpu_time;
 }

@@ -20,7 +20,7 @@ TEST(BackgroundPace, TheShareFallsToTheFloorAsThePressureRises) {
 
 TEST(BackgroundPace, TimeWithoutACpuCountsAsSleep) {
   EXPECT_EQ(BackgroundSleep(1, 0.25, milliseconds(2), milliseconds(7)), milliseconds(1));
-  EXPECT_EQ(BackgroundSleep(1, 0.25, milliseconds(2), milliseconds(9)), Duration::zero());
+  EXPECT_EQ(BackgroundSleep(1, 0.25, milliseconds(2), milliseconds(9)), milliseconds(-1));
 }
 
 TEST(BackgroundPace, AFloorOfZeroStillMakesProgress) {
