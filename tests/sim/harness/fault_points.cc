@@ -15,6 +15,7 @@ bool IsRare(FaultPoint point) {
     case FaultPoint::kReadsFailed:
     case FaultPoint::kMembershipProposed:
     case FaultPoint::kMembershipDone:
+    case FaultPoint::kBecameLeader:
     case FaultPoint::kTransferBegins:
     case FaultPoint::kBeforeTruncate:
     case FaultPoint::kAfterTruncate:
@@ -97,9 +98,7 @@ FaultPoints::FaultPoints(Random random, size_t points) : random_(random), points
   anywhere_ = random_.Chance(0.3) ? 1.0 / 3000 : 0;
   for (size_t i = 0; i < points_; ++i) {
     auto point = static_cast<FaultPoint>(i);
-    // A single group has few elections in a seed.
-    bool seldom = point == FaultPoint::kBecameLeader && points_ == kGroupFaultPointCount;
-    if (!seldom && !IsRare(point)) continue;
+    if (!IsRare(point)) continue;
     crash_due_[i] = random_.Chance(kRareSeeds);
     delay_due_[i] = random_.Chance(kRareSeeds);
   }

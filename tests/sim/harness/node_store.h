@@ -136,6 +136,7 @@ class NodeStore {
   uint64_t nonce() const { return options_.node.nonce; }
   const LogDisk& log_disk() const { return log_disk_; }
   void SlowDisk(Duration each_sync) { log_disk_.slowed = each_sync; }
+  void LimitSlowSyncs(std::chrono::milliseconds limit) { log_disk_.slowest = limit; }
   void PauseDisk(bool paused);
   SimDisk& disk() { return disk_; }
   SimJobDisk& job_disk() { return job_disk_; }

@@ -86,7 +86,8 @@ void SimLogStore::Start() {
   Duration took = faults_.sync_min +
                   Duration(static_cast<int64_t>(random.Below(
                       static_cast<uint64_t>((faults_.sync_max - faults_.sync_min).count()) + 1)));
-  if (random.Chance(faults_.slow_chance)) took = milliseconds(random.Between(50, 1000));
+  if (random.Chance(faults_.slow_chance))
+    took = milliseconds(random.Between(50, disk_->slowest.count()));
   took += disk_->slowed;
   for (const raft::LogWrite& write : pending_.front().writes) {
     for (const raft::EntryPtr& entry : write.entries)

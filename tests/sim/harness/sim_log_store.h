@@ -17,7 +17,7 @@ namespace kvd::sim {
 struct DiskFaults {
   Duration sync_min = std::chrono::microseconds(200);
   Duration sync_max = milliseconds(3);
-  double slow_chance = 0;         // of a sync taking up to a second
+  double slow_chance = 0;         // of a sync taking up to LogDisk::slowest
   double cold = 0;                // part of the log's entries that is in no cache
   uint64_t bytes_per_second = 0;  // of writes; 0: unlimited
 };
@@ -35,7 +35,8 @@ struct LogDisk {
   std::map<GroupId, Group> groups;
   Duration slowed{};    // each sync takes so much longer
   bool paused = false;  // no sync completes
-  uint64_t count = 0;   // of writes that reached it, ever
+  std::chrono::milliseconds slowest{1000};
+  uint64_t count = 0;  // of writes that reached it, ever
 
   void Apply(const raft::LogWrite& write);
 };

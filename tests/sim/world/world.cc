@@ -231,6 +231,8 @@ void World::StopFaults() {
 
 void World::Recover() {
   Heal();
+  // A sync that outlasts the election timeout is a pause, and makes a leader hand over.
+  for (auto& [id, store] : stores_) store->LimitSlowSyncs(milliseconds(400));
   GiveUpTheForgotten();
 }
 

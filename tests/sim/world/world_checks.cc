@@ -268,7 +268,7 @@ void World::CheckEndingKeys() {
                        [](const auto& client) { return client->idle(); });
   };
   if (ending_keys_.empty()) return;
-  // Some worlds have disks that stall for up to a second now and then, to the end.
+  // Some worlds have disks that are slow now and then, to the end.
   if (store_options_.disk.slow_chance == 0) {
     for (auto& client : ending_keys_) client->SetCalm();
   }
