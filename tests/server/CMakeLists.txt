@@ -21,6 +21,7 @@ kvd_test(empty_ranges_test SRCS storage/empty_ranges_test.cc DEPS kvd_tests_sim_
 kvd_test(dispatch_test SRCS request/attach_test.cc request/lock_queue_test.cc request/request_test.cc request/scan_page_test.cc request/history_scan_test.cc request/range_index_test.cc
   request/history_guard_test.cc request/refusal_streaks_test.cc DEPS kvd_server_request)
 kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_server_storage_rocks kvd_proto_foundation_runtime RocksDB::rocksdb-shared)
+kvd_test(write_gate_test SRCS storage/write_gate_test.cc DEPS kvd_server_storage_layers kvd_server_storage_rocks kvd_proto_foundation_runtime_grpc)
 kvd_test(layers_test SRCS storage/layers_test.cc DEPS kvd_server_storage_layers kvd_tests_sim_memory kvd_server_storage_rocks)
 kvd_test(sweeper_test SRCS storage/sweeper_test.cc DEPS kvd_server_storage_rocks kvd_proto_foundation_runtime)
 kvd_test(shard_test

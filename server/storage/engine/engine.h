@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "proto/types/timestamp.h"
 
@@ -79,6 +80,9 @@ class Staging {
   virtual absl::Status Finish() { return absl::OkStatus(); }
 };
 
+// Calls the step that makes ingested pairs visible and returns its result, or refuses the step.
+using IngestionGuard = absl::FunctionRef<absl::Status(absl::FunctionRef<absl::Status()>)>;
+
 class Engine : public View {
  public:
   virtual std::unique_ptr<WriteBatch> NewBatch() = 0;
@@ -106,8 +110,9 @@ class Engine : public View {
   // For pairs that are added to the engine's content: see IngestAddition.
   virtual absl::StatusOr<std::unique_ptr<Staging>> NewAddition() = 0;
   // Adds the pairs of NewAddition durably, all or none. They replace pairs with the same keys.
-  // Requires: there is a pair. On any thread, also during other writes.
-  virtual absl::Status IngestAddition(std::unique_ptr<Staging> addition) = 0;
+  // Requires: there is a pair. On any thread, also during other writes. The guard may be called
+  // several times. While it runs, WouldStall is true for all loops.
+  virtual absl::Status IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) = 0;
   // Compacts [begin, end), to return the space of deleted pairs. Blocks; on any thread.
   virtual absl::Status Compact(std::string_view /*begin*/, std::string_view /*end*/) {
     return absl::OkStatus();

@@ -13,7 +13,7 @@ void WriteGate::SetLoops(std::vector<Loop*> loops) {
   loops_ = std::move(loops);
 }
 
-void WriteGate::WhileClosed(absl::FunctionRef<void()> work) {
+absl::Status WriteGate::WhileClosed(absl::FunctionRef<absl::Status()> work) {
   ++closers_;
   if (RunsLoop::Current() == nullptr) {
     // The future becomes ready when the last task is destroyed. A stopped loop destroys it at once.
@@ -24,12 +24,11 @@ void WriteGate::WhileClosed(absl::FunctionRef<void()> work) {
       for (Loop* loop : loops_) loop->Post([pending] {});
     }
     pending.reset();
-    // The caller may hold a lock that the task of a loop needs, as LayeredEngine::IngestRows does.
-    constexpr Duration kWaitMax = milliseconds(50);
-    passed.wait_for(kWaitMax);
+    passed.wait();
   }
-  work();
+  absl::Status status = work();
   --closers_;
+  return status;
 }
 
 }  // namespace kvd::storage

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/mutex.h"
 
@@ -18,8 +19,8 @@ class WriteGate {
 
   bool closed() const { return closers_ > 0; }
   // Closes the gate, waits until each loop has ended its current task, and calls `work`. A loop
-  // that calls it does not wait.
-  void WhileClosed(absl::FunctionRef<void()> work);
+  // that calls it does not wait. Requires: the caller holds no lock that a loop needs.
+  absl::Status WhileClosed(absl::FunctionRef<absl::Status()> work);
 
  private:
   std::atomic<int> closers_ = 0;

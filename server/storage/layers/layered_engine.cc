@@ -149,10 +149,12 @@ void LayeredEngine::CancelIngestions() {
 }
 
 absl::Status LayeredEngine::IngestRows(std::unique_ptr<Staging> addition, uint64_t generation) {
-  std::lock_guard lock(ingestion_mutex_);
   KVD_CHECK(generation <= generation_);
-  if (generation != generation_) return absl::AbortedError("the layer has changed");
-  return base_->IngestAddition(std::move(addition));
+  // The mutex is taken inside the guard, where no loop applies entries and could wait for it.
+  return base_->IngestAddition(std::move(addition), [&](absl::FunctionRef<absl::Status()> ingest) {
+    std::lock_guard lock(ingestion_mutex_);
+    return generation == generation_ ? ingest() : absl::AbortedError("the layer has changed");
+  });
 }
 
 std::unique_ptr<View> LayeredEngine::Snapshot() {

@@ -49,7 +49,7 @@ class LayeredEngine final : public Engine {
   // Rows are written to files on another thread. Such a file must not be ingested once its keys
   // have been erased, so it carries the generation at which it was begun.
   uint64_t generation() const { return generation_; }
-  // Starts a new generation. Waits for an ingestion in progress.
+  // Starts a new generation. While WouldStall is true, it may wait for an ingestion.
   void CancelIngestions();
   // ABORTED if the generation is over. On any thread.
   absl::Status IngestRows(std::unique_ptr<Staging> addition, uint64_t generation);
@@ -81,8 +81,8 @@ class LayeredEngine final : public Engine {
   }
   absl::Status MakeWay(Staging* staging) override { return base_->MakeWay(staging); }
   absl::StatusOr<std::unique_ptr<Staging>> NewAddition() override { return base_->NewAddition(); }
-  absl::Status IngestAddition(std::unique_ptr<Staging> addition) override {
-    return base_->IngestAddition(std::move(addition));
+  absl::Status IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) override {
+    return base_->IngestAddition(std::move(addition), guard);
   }
   absl::Status Compact(std::string_view begin, std::string_view end) override {
     return base_->Compact(begin, end);

@@ -333,7 +333,9 @@ absl::Status RocksEngine::MakeWay(Staging* staging) {
 absl::Status RocksEngine::Ingest(std::unique_ptr<Staging> staging) {
   auto& staged = static_cast<RocksStaging&>(*staging);
   absl::Status status = staged.finished() ? absl::OkStatus() : MakeWay(&staged);
-  return status.ok() ? IngestFiles(staged.paths()) : status;
+  if (!status.ok()) return status;
+  return IngestFiles(staged.paths(),
+                     [](absl::FunctionRef<absl::Status()> ingest) { return ingest(); });
 }
 
 absl::StatusOr<std::unique_ptr<Staging>> RocksEngine::NewAddition() {
@@ -341,7 +343,7 @@ absl::StatusOr<std::unique_ptr<Staging>> RocksEngine::NewAddition() {
   return RocksAddition::Open(db_->GetOptions(), std::move(path));
 }
 
-absl::Status RocksEngine::IngestAddition(std::unique_ptr<Staging> addition) {
+absl::Status RocksEngine::IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) {
   absl::Status status = addition->Finish();
   if (!status.ok()) return status;
   const rocksdb::ExternalSstFileInfo& file = static_cast<RocksAddition&>(*addition).info();
@@ -350,13 +352,13 @@ absl::Status RocksEngine::IngestAddition(std::unique_ptr<Staging> addition) {
     raft::Hurry hurry;
     cuts_->MakeGap(db_.get(), file.smallest_key, file.largest_key);
   }
-  return IngestFiles({file.file_path});
+  return IngestFiles({file.file_path}, guard);
 }
 
 // RocksDB holds up all writers while it takes the files in. That is a sync of its manifest, unless
 // something near the range is in memory and has to be flushed: so it is flushed before, and only if
 // there is something again and again RocksDB does it.
-absl::Status RocksEngine::IngestFiles(const std::vector<std::string>& paths) {
+absl::Status RocksEngine::IngestFiles(const std::vector<std::string>& paths, IngestionGuard guard) {
   constexpr int kAttemptsMax = 5;
   raft::Hurry hurry;
   rocksdb::IngestExternalFileOptions options;
@@ -366,10 +368,14 @@ absl::Status RocksEngine::IngestFiles(const std::vector<std::string>& paths) {
   options.write_global_seqno = false;
   for (int attempt = 1;; ++attempt) {
     options.allow_blocking_flush = attempt == kAttemptsMax;
-    rocksdb::Status ingested;
-    write_gate_.WhileClosed([&] { ingested = db_->IngestExternalFile(paths, options); });
-    bool needs_flush = ingested.IsInvalidArgument() && !options.allow_blocking_flush;
-    if (!needs_flush) return Convert(ingested);
+    bool needs_flush = false;
+    auto ingest = [&] {
+      rocksdb::Status ingested = db_->IngestExternalFile(paths, options);
+      needs_flush = ingested.IsInvalidArgument() && !options.allow_blocking_flush;
+      return Convert(ingested);
+    };
+    absl::Status status = write_gate_.WhileClosed([&] { return guard(ingest); });
+    if (!needs_flush) return status;
     absl::Status flushed = Convert(db_->Flush(rocksdb::FlushOptions()));
     if (!flushed.ok()) return flushed;
   }
@@ -393,9 +399,7 @@ absl::Status RocksEngine::Compact(std::string_view begin, std::string_view end) 
 
 // RocksDB stops all writers while it syncs its file of options.
 absl::Status RocksEngine::SetOptions(const std::unordered_map<std::string, std::string>& options) {
-  rocksdb::Status status;
-  write_gate_.WhileClosed([&] { status = db_->SetOptions(options); });
-  return Convert(status);
+  return write_gate_.WhileClosed([&] { return Convert(db_->SetOptions(options)); });
 }
 
 absl::Status RocksEngine::EnableBlobFiles() { return SetOptions({{"enable_blob_files", "true"}}); }

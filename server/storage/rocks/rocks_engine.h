@@ -85,7 +85,7 @@ class RocksEngine : public Engine {
   absl::Status Ingest(std::unique_ptr<Staging> staging) override;
   absl::Status MakeWay(Staging* staging) override;
   absl::StatusOr<std::unique_ptr<Staging>> NewAddition() override;
-  absl::Status IngestAddition(std::unique_ptr<Staging> addition) override;
+  absl::Status IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) override;
   absl::Status Compact(std::string_view begin, std::string_view end) override;
   void ReleaseFiles() override;
   uint64_t DiskBytes() const override;
@@ -133,7 +133,7 @@ class RocksEngine : public Engine {
   RocksEngine(std::string directory, const RocksEngineOptions& options);
   std::unique_ptr<Iterator> NewPrefixIterator(const IterateOptions& options) const;
   absl::Status WriteWithoutLog(WriteBatch& batch);  // on any thread
-  absl::Status IngestFiles(const std::vector<std::string>& paths);
+  absl::Status IngestFiles(const std::vector<std::string>& paths, IngestionGuard guard);
 
   const std::string directory_;
   const size_t file_bytes_;

@@ -315,18 +315,20 @@ absl::Status MemoryEngine::Ingest(std::unique_ptr<Staging> staging) {
 absl::StatusOr<std::unique_ptr<Staging>> MemoryEngine::NewAddition() { return NewStaging("", ""); }
 
 // As in RocksDB, the pairs are durable before earlier writes are, unless those overlap them.
-absl::Status MemoryEngine::IngestAddition(std::unique_ptr<Staging> addition) {
+absl::Status MemoryEngine::IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) {
   KVD_CHECK(!IsHeldUpByDisk());
   if (failed_) return absl::DataLossError("memory: a compaction met a pair that can't be read");
   auto& pairs = static_cast<MemoryStaging&>(*addition).pairs;
   KVD_CHECK(!pairs.empty());
-  auto unflushed = undo_.lower_bound(pairs.front().first);
-  if (unflushed != undo_.end() && unflushed->first <= pairs.back().first) undo_.clear();
-  for (auto& [key, value] : pairs) {
-    damaged_.erase(key);
-    map_[key] = std::move(value);
-  }
-  return absl::OkStatus();
+  return guard([&] {
+    auto unflushed = undo_.lower_bound(pairs.front().first);
+    if (unflushed != undo_.end() && unflushed->first <= pairs.back().first) undo_.clear();
+    for (auto& [key, value] : pairs) {
+      damaged_.erase(key);
+      map_[key] = std::move(value);
+    }
+    return absl::OkStatus();
+  });
 }
 
 uint64_t MemoryEngine::DiskBytes() const {

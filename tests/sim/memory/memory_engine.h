@@ -29,7 +29,7 @@ class MemoryEngine : public Engine {
   absl::Status Ingest(std::unique_ptr<Staging> staging) override;
   absl::Status MakeWay(Staging* staging) override;
   absl::StatusOr<std::unique_ptr<Staging>> NewAddition() override;
-  absl::Status IngestAddition(std::unique_ptr<Staging> addition) override;
+  absl::Status IngestAddition(std::unique_ptr<Staging> addition, IngestionGuard guard) override;
   uint64_t DiskBytes() const override;
   uint64_t ApproximateBytes(std::string_view begin, std::string_view end) const override;
   uint64_t RawBytes(std::string_view begin, std::string_view end) const override {
