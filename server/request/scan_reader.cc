@@ -38,6 +38,15 @@ void ScanReader::Next(Page page) {
   Ask();
 }
 
+void ScanReader::FindTimestamp(Page page) {
+  page_ = std::move(page);
+  progress_at_ = loop_->Now();
+  only_probes_ = true;
+  probe_ = request_;
+  probe_.set_probe(true);
+  Probe();
+}
+
 void ScanReader::Finish(absl::StatusOr<v1::ScanResponse> page) {
   Page told = std::move(page_);
   page_ = nullptr;
@@ -93,6 +102,11 @@ void ScanReader::OnProbed(const ResponseItem& answer) {
   if (!answer.scan().done()) {
     GoOn(answer.scan(), &probe_);
     return Probe();
+  }
+  if (only_probes_) {
+    v1::ScanResponse page;
+    page.set_read_timestamp(at_.value());
+    return Finish(std::move(page));
   }
   as_of_now_ = false;
   ReadAt(at_);

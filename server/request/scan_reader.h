@@ -26,6 +26,9 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
   // Calls back once, with the next page, the last one marked as such, or with why there is none.
   // One at a time, and none after that.
   void Next(Page page);
+  // Instead of Next: asks all groups of the range, and calls back with a page that has only the
+  // timestamp. If the request has a timestamp, every later write in the range gets a higher one.
+  void FindTimestamp(Page page);
   // For the following pages.
   void set_page_bytes(uint32_t bytes) { request_.set_page_bytes(bytes); }
   // The waits of the last request for a page.
@@ -50,6 +53,7 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
   v1::ScanRequest probe_;    // of what is yet to be asked for how far it is
   Timestamp at_;             // the highest that was told
   bool as_of_now_;           // no timestamp is given, or found yet
+  bool only_probes_ = false;
   Page page_;
   v1::RequestTiming timing_;
   uint64_t rows_ = 0;

@@ -2,6 +2,7 @@
 import re
 import shlex
 import subprocess
+import time
 import unittest
 
 from rpc import Caller
@@ -33,8 +34,15 @@ class Destructive(unittest.TestCase):
         return self.ctl("sql", "--format", "csv", query).splitlines()[1]
 
     def test_a_range_delete_without_a_range_can_be_undone_or_refused(self):
-        self.ctl("put", "a", 1)
-        self.assertEqual(self.caller.call("Kv.DeleteRange").deleted, 1)
+        # The clock of one group is ahead of those of the controller and of the other group.
+        self.ctl("put", "z", 1)
+        ahead = int(time.time() * 1000 + 450) << 18
+        self.caller.call("Kv.Get", key=b"a", read={"consistency": "SNAPSHOT", "timestamp": ahead})
+        self.caller.call("Kv.Put", key=b"a", value=b"1")
+        first = self.caller.call("Kv.DeleteRange")
+        if first.more:
+            self.caller.call("Kv.DeleteRange", range={"start": first.resume_key})
+        self.assertEqual(self.ctl("scan", "--keys-only"), "")
         self.run_undo(until(lambda: re.search("without a range.*", self.cluster.log(1)))[0])
         self.ctl("setting", "set", "require-delete-range", 1)
         self.addCleanup(self.ctl, "setting", "set", "require-delete-range", 0)
@@ -43,8 +51,8 @@ class Destructive(unittest.TestCase):
                 ("Kv.Pipeline", {"items": [{"id": 1, "delete_range": {}}]}),
                 ("Bulk.BeginChange", {"request_id": 1, "ranges": [{"replace": True}]})]:
             self.assertEqual(self.caller.code(method, **fields), "INVALID_ARGUMENT", method)
-        self.assertEqual(self.ctl("scan", "--keys-only").split(), ["a"])
-        self.assertEqual(self.caller.call("Kv.DeleteRange", range={}).deleted, 1)
+        self.assertEqual(self.ctl("scan", "--keys-only").split(), ["a", "z"])
+        self.assertGreater(self.caller.call("Kv.DeleteRange", range={}).deleted, 0)
 
     def test_a_replaced_table_is_named_and_comes_back(self):
         self.import_rows("shop/orders/", "1,10\n2,20\n3,30\n")
