@@ -34,6 +34,7 @@ class ProfileTest(unittest.TestCase):
         until(lambda: "RUNNING" in self.cluster.ctl("job", "list").upper())
         profile = self.profile("--seconds", 1).communicate()[0]
         self.cluster.stop(1)
+        self.assertNotIn("PROFILE", self.cluster.log(1))
         self.assertIn("AttemptRunner::Run", self.top(profile, ("google-pprof", "--text")))
 
     def test_a_heap_profile_shows_stored_values(self):

@@ -1,9 +1,11 @@
 #include "server/daemon/diagnostics/profiles.h"
 
 #include <dlfcn.h>
+#include <stdio_ext.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -59,7 +61,16 @@ CpuProfile::CpuProfile() = default;
 CpuProfile::~CpuProfile() { Stop(); }
 
 void CpuProfile::Stop() {
-  if (stop_ != nullptr) std::exchange(stop_, nullptr)();
+  if (stop_ == nullptr) return;
+  // gperftools prints its counters to stderr, where they would break the format of the log. The
+  // log does not use this stream, so its content can be collected and discarded.
+  char discarded[1024];
+  flockfile(stderr);
+  setvbuf(stderr, discarded, _IOFBF, sizeof discarded);
+  std::exchange(stop_, nullptr)();
+  __fpurge(stderr);
+  setvbuf(stderr, nullptr, _IONBF, 0);
+  funlockfile(stderr);
 }
 
 absl::Status CpuProfile::Start() {
