@@ -55,6 +55,11 @@ class ProfileTest(unittest.TestCase):
         self.assertIn("Type: cpu", self.top(base64.b64decode(bundle["cpu_profile_1"]["base64"])))
         self.assertIn("heap_profile_1", bundle)
 
+    def test_json_output_has_the_profile_in_base64(self):
+        self.skip_without_jemalloc()
+        taken, = self.cluster.json("debug", "profile", 1, "--heap")
+        self.assertTrue(base64.b64decode(taken["base64"]).startswith(b"heap profile: "))
+
     def test_a_new_profile_replaces_a_long_one_and_a_profile_does_not_delay_a_stop(self):
         first = self.profile("--seconds", 120)
         until(lambda: "taking a CPU profile" in self.cluster.log(1))

@@ -35,6 +35,10 @@ absl::StatusOr<v1::ProfileResponse> TakeProfile(const Context& context, const st
             {.repeatable = false, .takes = std::chrono::seconds(cpu_seconds) + context.timeout()});
 }
 
+std::string ProfileJson(const v1::ProfileResponse& taken) {
+  return absl::StrCat(R"({"base64": ")", absl::Base64Escape(taken.profile()), "\"}");
+}
+
 // All stores are sampled during the same time.
 void PrintProfiles(const Context& context, const v1::MembersResponse& members, uint32_t seconds) {
   for (uint32_t cpu_seconds : {seconds, 0U}) {
@@ -50,21 +54,21 @@ void PrintProfiles(const Context& context, const v1::MembersResponse& members, u
         PrintPart(name, taken);
         continue;
       }
-      std::cout << ",\n\"" << name << R"(": {"base64": ")" << absl::Base64Escape(taken->profile())
-                << "\"}";
+      std::cout << ",\n\"" << name << "\": " << ProfileJson(*taken);
     }
   }
 }
 
 void PrintProfile(const Context& context, uint64_t store_id, uint32_t cpu_seconds) {
-  if (isatty(STDOUT_FILENO) != 0)
+  if (!context.json() && isatty(STDOUT_FILENO) != 0)
     OrFail(absl::InvalidArgumentError("a profile is not printed to a terminal: append > FILE"));
   v1::MembersResponse members = OrFail(context.stores().Call(&v1::Cluster::Stub::Members, {}));
   std::vector<uint64_t> ids;
   for (const auto& store : members.stores()) {
     ids.push_back(store.store_id());
     if (store.store_id() != store_id) continue;
-    std::cout << OrFail(TakeProfile(context, store.address(), cpu_seconds)).profile();
+    v1::ProfileResponse taken = OrFail(TakeProfile(context, store.address(), cpu_seconds));
+    std::cout << (context.json() ? ProfileJson(taken) + "\n" : taken.profile());
     return;
   }
   OrFail(absl::InvalidArgumentError(

@@ -12,9 +12,8 @@ void Profiler::Take(const v1::ProfileRequest& request, Done done) {
   constexpr uint32_t kCpuSecondsMax = 120;
   uint32_t seconds = request.cpu_seconds();
   if (!request.heap() && (seconds < 1 || seconds > kCpuSecondsMax)) {
-    return done(absl::InvalidArgumentError(absl::StrCat("cpu_seconds is ", seconds,
-                                                        "; it must be from 1 to ", kCpuSecondsMax,
-                                                        ", or heap be set")));
+    return done(absl::InvalidArgumentError(
+        absl::StrCat("cpu_seconds is ", seconds, "; a CPU profile needs 1 to ", kCpuSecondsMax)));
   }
   if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>();
   if (request.heap()) return RespondWith(TakeHeapProfile, std::move(done));
