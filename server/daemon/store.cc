@@ -153,7 +153,7 @@ void Store::Watch() {
   log_counts_.Keep();
   promise_limit_.MaybeLower(loop->Now(), &writer_);
   status_log_.NoteCopies(node_.DataCopies());
-  status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard(), disk_.guard().reserve_bytes());
+  status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard());
   status_log_.NoteSyncWait(loop->Now(), hosts_.SyncWait());
   status_log_.NoteLeaders(groups);
   if (node_.controller() != nullptr) status_log_.NoteOperations(node_.controller()->state());

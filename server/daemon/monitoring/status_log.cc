@@ -61,7 +61,7 @@ void StatusLog::NoteCopies(const std::vector<raft::CopyProgress>& copies) {
 }
 
 void StatusLog::NoteDisks(const client::Routing& routing, const raft::HostSet& host,
-                          const storage::DiskGuard& guard, uint64_t reserve_bytes) {
+                          const storage::DiskGuard& guard) {
   for (const auto& [store, record] : routing.stores()) {
     if (record.gone) continue;
     DiskState state = host.DiskOf(store);
@@ -72,7 +72,7 @@ void StatusLog::NoteDisks(const client::Routing& routing, const raft::HostSet& h
     }
     spdlog::warn(
         "disk state={} free_bytes={} reserve_bytes={}; writes that add data need free_bytes={}",
-        ToString(state), guard.free_bytes(), reserve_bytes, guard.needed_bytes());
+        ToString(state), guard.free_bytes(), guard.reserve_bytes(), guard.needed_bytes());
   }
 }
 

@@ -26,7 +26,7 @@ class StatusLog {
 
   // Disks of all stores, as `host` has heard; of this store's own `guard` knows more.
   void NoteDisks(const client::Routing& routing, const raft::HostSet& host,
-                 const storage::DiskGuard& guard, uint64_t reserve_bytes);
+                 const storage::DiskGuard& guard);
   // `wait`: see HostSet::SyncWait.
   void NoteSyncWait(MonotonicTime now, Duration wait);
   // Of all groups that are here.
