@@ -85,11 +85,11 @@ class Endurance:
         note(name, *(f"{key}={round(value, 2)}" for key, value in figures.items()))
         if self.verbose:
             note("longest ms in each second:", *report["longest_ms"])
-            for n in self.cluster.running():
-                for line in self.cluster.log(n).splitlines():
-                    if " stall " in line and line not in self.logged_stalls:
-                        self.logged_stalls.add(line)
-                        note(f"store {n}:", line)
+        for n in self.cluster.running():
+            for line in self.cluster.log(n).splitlines():
+                if " stall " in line and line not in self.logged_stalls:
+                    self.logged_stalls.add(line)
+                    note(f"store {n}:", line)
 
     def judge(self, report: Result) -> None:
         if report["wrong"] or report["error"]:
@@ -237,6 +237,6 @@ def endurance(gb: float = 2.0, memory_gb: float = 0.0, half_rate: float = 0.0,
 
 @benchmark(*COLUMNS, minutes=75, smoke={"gb": 0.01, "half_rate": 300, "absence": 2})
 def endurance_large(gb: float = 8.0, memory_gb: float = 2.0, half_rate: float = 1800.0,
-                    absence: float = 60.0) -> Rows:
+                    absence: float = 60.0, verbose: bool = False) -> Rows:
     """As `endurance`, with four times as much data as memory. Requires root."""
-    yield from endurance(gb, memory_gb, half_rate, absence, timeout=3600.0)
+    yield from endurance(gb, memory_gb, half_rate, absence, timeout=3600.0, verbose=verbose)
