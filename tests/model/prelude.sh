@@ -44,7 +44,9 @@ start_sdk() {
 }
 
 start_store() {
-  spawn "store$1" kvd --data-dir "store$1" --listen "127.0.0.1:${port[$1 - 1]}" --join "$KVCTL_CONNECT" \
+  local disk=${SDK_SHELL%/*}/../cluster/libkvd_failing_disk.so
+  spawn "store$1" env FAILING_DISK_FILE="$PWD/disk-fault" LD_PRELOAD="$disk ${LD_PRELOAD:-}" \
+    kvd --data-dir "store$1" --listen "127.0.0.1:${port[$1 - 1]}" --join "$KVCTL_CONNECT" \
     --etcd-listen "127.0.0.1:${port[$1 + 2]}" --tls-dir certs/store-127.0.0.1 --join-by-certificate \
     --cores 4 --loops "$1" --write-buffer-mb 1 --block-cache-mb 1 --row-cache-mb 1 --log-keep-mb 1 \
     --disk-reserve-mb 96 --pipe-program python3=/usr/bin/python3 \

@@ -93,6 +93,15 @@ def pause_store(world, store, seconds, key):
     world.data.apply([("put", key, "paused")])
 
 
+@step("Kv.Put", stores=[*STORES, "all"], seconds=[0.7, 1.6], key=KEYS)
+def pause_disks(world, stores, seconds, key):
+    directory = "store" if stores == "all" else f"store{stores}"
+    world.shell.run(f'printf %s "p$PWD/{directory}" >disk-fault; spawn during kvctl --timeout-ms'
+                    f' 30000 put {key} synced; sleep {seconds}; rm disk-fault')
+    world.shell.run("finish during")
+    world.data.apply([("put", key, "synced")])
+
+
 @step("health", 0.2)
 def block_a_range(world):
     """Health names the cause of requests that keep failing, and recovers when it is gone."""
