@@ -101,14 +101,12 @@ void Importer::Step(const Key& key) {
   }
   // The chunk would bypass the SST file, or delay the group's other entries.
   if (group.handlers().shards.imports().IsBehind(key.second)) {
-    import.pause = loop_->After(milliseconds(10), [this, key] { AfterPause(key);
-  });
-  return;
+    return PauseImport(key, milliseconds(10));
+  }
+  // Between rounds.
+  if (!shard->copying && !Answer(key, *shard)) return;
+  Fetch(key, *shard);
 }
-// Between rounds.
-if (!shard->copying && !Answer(key, *shard)) return;
-Fetch(key, *shard);
-}  // namespace kvd::node
 
 void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
   Import& import = imports_.at(key);
@@ -215,15 +213,14 @@ void Importer::OnApplied(const Key& key, OperationId operation, uint64_t bytes, 
   chunks = std::clamp<size_t>(took > pause ? 2 * chunks : chunks - 1, 1, kChunksMax);
   pause -= took;
   if (pause <= Duration::zero()) return Step(key);
-  it->second.pause = loop_->After(pause, [this, key] { AfterPause(key); });
+  PauseImport(key, pause);
 }
 
-void Importer::AfterPause(const Key& key) {
-  auto it = imports_.find(key);
-  if (it == imports_.end()) return;
-  // It outlives the call that it makes.
-  loop_->Post([timer = std::shared_ptr<Timer>(std::move(it->second.pause))] {});
-  Step(key);
+void Importer::PauseImport(const Key& key, Duration pause) {
+  imports_.at(key).pause = loop_->After(pause, [this, key] {
+    imports_.at(key).pause.reset();
+    Step(key);
+  });
 }
 
 }  // namespace kvd::node

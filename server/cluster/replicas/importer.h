@@ -79,7 +79,7 @@ class Importer {
   bool Answer(const Key& key, const shard::ShardDescriptor& shard);
   void Fail(const Key& key, const absl::Status& status);
   Duration PauseFor(uint64_t bytes, MonotonicTime since, bool first_round);
-  void AfterPause(const Key& key);
+  void PauseImport(const Key& key, Duration pause);
 
   Loop* const loop_;
   raft::HostSet* const host_;
