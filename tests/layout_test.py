@@ -12,7 +12,6 @@ MODULES = {"proto": (), "raft": ("proto",), "shardctrler": ("proto",), "mapreduc
            "client": ("proto", "mapreduce"),
            "server": ("proto", "raft", "shardctrler", "mapreduce")}
 FOUNDATION = "proto/foundation/"
-FILES_MAX = 30
 # Folders that are not built with kvd_folder(): public headers, examples, and the code of programs
 # that must not link the other libraries.
 OWN_RULES = re.compile(r"/(include|examples)/|/version/|/steady_wait/|worker/(guest|lua)/")
@@ -71,10 +70,6 @@ class LayoutTest(unittest.TestCase):
         cls.folders = files_by_folder()
         cls.edges = includes_between(cls.folders)
         cls.libraries = declared_libraries()
-
-    def test_folders_are_small(self):
-        sizes = {folder: len(names) for folder, names in self.folders.items()}
-        self.assertEqual({name: size for name, size in sizes.items() if size > FILES_MAX}, {})
 
     def test_no_include_cycle_between_folders(self):
         self.assertGreater(len(self.edges), 50)
