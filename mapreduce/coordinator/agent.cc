@@ -2,13 +2,13 @@
 
 #include <utility>
 
+#include "proto/types/cluster_identity.h"
+
 namespace kvd::jobs {
 namespace {
 
 // Bytes of results in one poll. One result more still fits into a message between stores.
 constexpr size_t kFinishedBytesMax = 8 << 20;
-// The first cluster version whose coordinators read Outcome::kCrashed.
-constexpr uint32_t kCrashesVersion = 2;
 
 size_t BytesOf(const AttemptResult& result) {
   size_t bytes = 256 + result.reason.size() + result.bad.key.size() + 16 * result.lost.size();
@@ -22,7 +22,7 @@ size_t BytesOf(const AttemptResult& result) {
 
 void Agent::SetClusterVersion(uint32_t version) {
   knows_version_ = true;
-  if (version < kCrashesVersion || std::exchange(tells_crashes_, true)) return;
+  if (version < kCrashedAttemptClusterVersion || std::exchange(tells_crashes_, true)) return;
   for (AttemptResult& result : runner_->Crashed()) {
     AttemptId id = result.id;
     finished_.emplace(id, std::move(result));

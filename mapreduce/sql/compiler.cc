@@ -156,7 +156,7 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
   if (!syntax.ok()) return syntax.status();
   Diagnostics diagnostics(query.text);
   StatementParts parts = SplitStatement(*syntax, diagnostics);
-  const bool extended = environment.cluster_version >= kClusterVersion22;
+  const bool extended = environment.cluster_version >= kExtendedSqlClusterVersion;
   const BinderOptions options{*FindTimeZone(ZoneName(query)), environment.now, parts.view,
                               environment.allow_missing, extended};
   Binder binder(&query, &environment.parts, options, &diagnostics);

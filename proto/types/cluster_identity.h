@@ -11,34 +11,26 @@ namespace kvd {
 // marked its data directory, so that older programs refuse it; new commands, records and fields of
 // messages are written only from then on.
 //
-//   1  d46fcbf: says no version
-//   2  births, reigns and counts of log syncs tell strangers and old copies; expiry is a write
-//   3  a write may have keys of several groups
-//   4  a condition may be on a range
-//   5  leases, and own keys of the stores
-//   6  users, roles, invitations of stores, pins of history, standing jobs and pipes
-//   7  etcd's keyspace
-//   8  modifications keep TTLs and leases, bounded range deletes, table descriptors in job outputs
-//   9  bulk changes, range tombstones and blob files
-//  10  leases that are shorter than the election timeout, follower reads; large transactions, jobs
-//      in Python
-//  11  named etcd keyspaces, the index of etcd's keys, user names with any characters
-//  12  SQL queries: jobs with a graph of stages
-//  13  backup schedules
-//  14  the settings group-size-max-mb and require-encryption; stores may exchange addresses
-//  15  job outputs as bulk changes, the history record, user IDs, the setting require-delete-range
-//  16  log entries with several writes
-//  17  job limits for each submitter, spare job slots
-//  18  storage quotas, range grants, the permission monitor, compaction rules of keyspaces
-//  19  the totals of quotas, paused schedules, defects of chains, restores by the stores
-//  20  standby clusters
-//  21  changes of TTLs, increments with a TTL, ordered puts
-//  22  continuous jobs that survive a failed run, warnings of jobs, DROP, query programs of format
-//  2
+// Each gate is named for its feature. docs/internals/replication/cluster-identity.md lists them.
 inline constexpr uint32_t kFirstClusterVersion = 1;
+inline constexpr uint32_t kRecoveryEpochClusterVersion = 2;
+inline constexpr uint32_t kExpiryWriteClusterVersion = 2;
+inline constexpr uint32_t kForcedDrainClusterVersion = 2;
+inline constexpr uint32_t kRestartGroupClusterVersion = 2;
+inline constexpr uint32_t kClientAheadClusterVersion = 2;
+inline constexpr uint32_t kJobChecksClusterVersion = 2;
+inline constexpr uint32_t kCrashedAttemptClusterVersion = 2;
+inline constexpr uint32_t kTransactionClusterVersion = 3;
+inline constexpr uint32_t kRangeConditionClusterVersion = 4;
+inline constexpr uint32_t kLeaseClusterVersion = 5;
 inline constexpr uint32_t kAccessClusterVersion = 6;
 inline constexpr uint32_t kEtcdClusterVersion = 7;
-inline constexpr uint32_t kClusterVersion8 = 8;
+inline constexpr uint32_t kPutVersionClusterVersion = 8;
+inline constexpr uint32_t kBoundedRangeClusterVersion = 8;
+inline constexpr uint32_t kLeaseOwnerClusterVersion = 8;
+inline constexpr uint32_t kTableDescriptorClusterVersion = 8;
+inline constexpr uint32_t kBackgroundRecordClusterVersion = 8;
+inline constexpr uint32_t kRecoveryTimeClusterVersion = 8;
 inline constexpr uint32_t kBulkClusterVersion = 9;
 inline constexpr uint32_t kShortLeaseClusterVersion = 10;
 inline constexpr uint32_t kLargeBatchClusterVersion = 10;
@@ -49,14 +41,24 @@ inline constexpr uint32_t kBackupScheduleClusterVersion = 13;
 inline constexpr uint32_t kGroupSizeClusterVersion = 14;
 inline constexpr uint32_t kAddressSwapClusterVersion = 14;
 inline constexpr uint32_t kEncryptionReportClusterVersion = 14;
-inline constexpr uint32_t kClusterVersion15 = 15;
+inline constexpr uint32_t kBulkOutputClusterVersion = 15;
+inline constexpr uint32_t kHistoryRecordClusterVersion = 15;
+inline constexpr uint32_t kUserIdClusterVersion = 15;
+inline constexpr uint32_t kExpiryWaitClusterVersion = 15;
+inline constexpr uint32_t kKeyspaceReuseClusterVersion = 15;
+inline constexpr uint32_t kDeleteAllGuardClusterVersion = 15;
 inline constexpr uint32_t kBatchedEntryClusterVersion = 16;
 inline constexpr uint32_t kJobSharesClusterVersion = 17;
 inline constexpr uint32_t kQuotaClusterVersion = 18;
-inline constexpr uint32_t kClusterVersion19 = 19;
+inline constexpr uint32_t kQuotaTotalsClusterVersion = 19;
+inline constexpr uint32_t kPausedScheduleClusterVersion = 19;
+inline constexpr uint32_t kKeptChainClusterVersion = 19;
+inline constexpr uint32_t kStoreRestoreClusterVersion = 19;
 inline constexpr uint32_t kStandbyClusterVersion = 20;
-inline constexpr uint32_t kClusterVersion21 = 21;
-inline constexpr uint32_t kClusterVersion22 = 22;
+inline constexpr uint32_t kTtlChangeClusterVersion = 21;
+inline constexpr uint32_t kJobRecoveryClusterVersion = 22;
+inline constexpr uint32_t kDropClusterVersion = 22;
+inline constexpr uint32_t kExtendedSqlClusterVersion = 22;
 inline constexpr uint32_t kProgramClusterVersion = 22;
 
 struct ClusterIdentity {

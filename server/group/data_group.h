@@ -121,11 +121,11 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
   // All replicas can apply entries with several writes.
   void EnableBatchedEntries() { proposer_.EnableBatching(); }
   // Whether all stores support transactions over several groups.
-  bool CanTransact() const { return state_.cluster_version >= 3; }
+  bool CanTransact() const { return state_.cluster_version >= kTransactionClusterVersion; }
   // Whether all stores hide their own keys from clients.
-  bool CanLease() const { return state_.cluster_version >= 5; }
+  bool CanLease() const { return state_.cluster_version >= kLeaseClusterVersion; }
   // Whether all stores delete the record of a lease's owner with the lease.
-  bool CanRecordLeaseOwners() const { return state_.cluster_version >= kClusterVersion8; }
+  bool CanRecordLeaseOwners() const { return state_.cluster_version >= kLeaseOwnerClusterVersion; }
   uint32_t cluster_version() const { return state_.cluster_version; }
 
   // raft::StateMachine

@@ -44,7 +44,7 @@ void Proposer::Submit(Command command, CommandCallback callback) {
   if (!valid.ok()) return callback(std::move(valid));
   bool on_ranges = std::any_of(command.conditions.begin(), command.conditions.end(),
                                [](const Condition& c) { return c.on_range(); });
-  if (on_ranges && replica_.cluster_version < 4) {
+  if (on_ranges && replica_.cluster_version < kRangeConditionClusterVersion) {
     return callback(absl::FailedPreconditionError(
         "range conditions need cluster version 4: finish the upgrade"));
   }

@@ -91,7 +91,7 @@ bool RangeReader::NeedsRangeRead(const Command& command) const {
   if (command.kind == CommandKind::kEtcd)
     return replica_.meta.etcd.open() && etcd::ReadsRanges(*command.etcd);
   if (command.kind == CommandKind::kDeleteRange)
-    return replica_.cluster_version >= kClusterVersion8;
+    return replica_.cluster_version >= kBoundedRangeClusterVersion;
   return std::any_of(command.conditions.begin(), command.conditions.end(),
                      [this](const Condition& condition) { return NeedsSearch(condition); });
 }
@@ -140,7 +140,7 @@ absl::StatusOr<bool> RangeReader::ReadRangePage(RangeRead* read) const {
   }
   if (read->command.kind == CommandKind::kEtcd) return ListEtcdRanges(read);
   if (read->command.kind != CommandKind::kDeleteRange) return SearchPage(read);
-  if (replica_.cluster_version < kClusterVersion8) return true;
+  if (replica_.cluster_version < kBoundedRangeClusterVersion) return true;
   return ListKeys(&read->command);
 }
 
@@ -242,7 +242,8 @@ absl::StatusOr<bool> RangeReader::SearchPage(RangeRead* read) const {
   if (Attempt::HasMissed()) return false;
   read->resume = resume->value_or("");
   if (found) {
-    if (replica_.cluster_version >= kClusterVersion8) condition.test = Condition::Test::kChanged;
+    if (replica_.cluster_version >= kBoundedRangeClusterVersion)
+      condition.test = Condition::Test::kChanged;
     read->NextCondition();
   } else if (!resume->has_value()) {
     condition.version = read->settled;

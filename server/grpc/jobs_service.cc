@@ -20,7 +20,7 @@ void JobsService::ListFunctions(const v1::ListFunctionsRequest& /*request*/,
                                 const Answer<v1::ListFunctionsResponse>& answer) {
   v1::ListFunctionsResponse response = jobs::FunctionsMessage();
   for (std::string& name : store_->NativeWorkers()) response.add_native(std::move(name));
-  response.set_resolves_tables(node_->identity().version >= kClusterVersion8);
+  response.set_resolves_tables(node_->identity().version >= kTableDescriptorClusterVersion);
   answer(absl::OkStatus(), &response);
 }
 
@@ -43,8 +43,8 @@ void JobsService::Check(const jobs::JobSpec& spec,
   };
   jobs::JobSpec without_limits = spec;
   without_limits.limits = {};
-  if (node_->identity().version < kClusterVersion8 || !jobs::ReadsByDescriptor(spec) ||
-      !Validate(without_limits, jobs::Settings()).ok())
+  if (node_->identity().version < kTableDescriptorClusterVersion ||
+      !jobs::ReadsByDescriptor(spec) || !Validate(without_limits, jobs::Settings()).ok())
     return check(spec);
   auto resolve = [resolved = spec, check,
                   done](const absl::StatusOr<std::vector<TablePart>>& parts) mutable {

@@ -86,7 +86,7 @@ void GroupRecovery::Recover(const v1::RecoverGroupRequest& request,
   alone.last_term = Term(request.last_term());
   if (group == shardctrler::kControllerGroup) {
     alone.commands.push_back(RecoverCommand(request, node_.loop->WallMillis()));
-  } else if (identity_.version >= kClusterVersion15) {
+  } else if (identity_.version >= kHistoryRecordClusterVersion) {
     alone.commands = recovery_marks_.Begin(
         group, std::max(TimestampFromMillis(node_.loop->WallMillis()), node_.issued->Highest()));
   }

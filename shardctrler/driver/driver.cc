@@ -230,7 +230,7 @@ void Driver::Regroup(OperationId id, const Operation& o) {
           o.group, o.added, Then<StepOutcome>(id, [=, this](const StepOutcome&) {
             ShardStep install = StepOf(id, o, StepKind::kInstall);
             // Stores refuse timestamps before the cluster's creation, whatever their clocks say.
-            if (state_->identity().version >= kClusterVersion15) install.at = o.opened;
+            if (state_->identity().version >= kHistoryRecordClusterVersion) install.at = o.opened;
             Step(id, o.group, install,
                  [this, id](const StepAnswer&) { Advance(id, Phase::kDone); });
           }));

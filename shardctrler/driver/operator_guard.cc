@@ -167,7 +167,7 @@ absl::Status CheckOperation(const State& state, const View& view, const Operatio
     case OperationKind::kChangeReplicas: return CheckReplicas(state, standing, o);
     case OperationKind::kRestartGroup:
       // A program of version 1 can't read the command, so it must not reach the log.
-      if (state.identity().version >= 2) return absl::OkStatus();
+      if (state.identity().version >= kRestartGroupClusterVersion) return absl::OkStatus();
       return absl::FailedPreconditionError(
           "restart_group: the cluster has version 1 until all its stores run a release that "
           "supports version 2: upgrade them first, see kvctl status");

@@ -75,7 +75,8 @@ absl::Status Machine::Handle(const Command& command, const Context& context, Res
     case CommandKind::kKeyspace: return ChangeKeyspace(command.keyspace, context);
     case CommandKind::kSet:
       // Programs of version 1 refuse it: replicas would differ.
-      if (command.name == kClientAheadSetting && state_.identity().version < 2) {
+      if (command.name == kClientAheadSetting &&
+          state_.identity().version < kClientAheadClusterVersion) {
         return absl::FailedPreconditionError(
             "setting client-ahead-max-ms can be set once all stores run this version of kvd");
       }

@@ -62,7 +62,7 @@ void Machine::Recover(const Command& command, const Context& context) {
 }
 
 void Machine::NoteRecovery(const Context& context) {
-  if (state_.identity().version < kClusterVersion8) return;
+  if (state_.identity().version < kRecoveryTimeClusterVersion) return;
   Ids ids = state_.ids();
   ids.recovered_at = context.position.timestamp;
   state_.Put(ids, context.records);

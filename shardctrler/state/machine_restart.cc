@@ -40,7 +40,7 @@ absl::Status Machine::CheckNotRestarting(GroupId id) const {
 // A restart may be begun anew if its new replicas are lost too: one of them while they hold nothing
 // yet, all of them once they may have taken in data.
 absl::Status Machine::OpenRestartGroup(Operation* o, Ids* ids) const {
-  if (state_.identity().version < 2) {
+  if (state_.identity().version < kRestartGroupClusterVersion) {
     return absl::FailedPreconditionError(
         "restart-group: the cluster has version 1, and this operation needs version 2, which the "
         "cluster gets once all its stores run the new release");

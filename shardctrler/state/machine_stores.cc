@@ -175,8 +175,8 @@ absl::Status Machine::SetLabel(const Command& command, const Context& context) {
 absl::Status Machine::SetStoreState(const Command& command, const Context& context) {
   const Store* known = state_.FindStore(command.store);
   if (known == nullptr) return UnknownStore(command.store);
-  bool forced =
-      command.state == StoreState::kDraining && command.lost && state_.identity().version >= 2;
+  bool forced = command.state == StoreState::kDraining && command.lost &&
+                state_.identity().version >= kForcedDrainClusterVersion;
   if (known->state == command.state && (known->forced || !forced)) return absl::OkStatus();
   if (known->state == StoreState::kGone) return Removed(command.store);
   if (command.state != StoreState::kServing && !AnotherServes(command.store)) {

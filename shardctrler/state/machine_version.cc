@@ -29,7 +29,7 @@ absl::Status Machine::RaiseVersion(const Command& command, const Context& contex
 // millisecond: the mark tells them apart.
 void Machine::BeginReign(const Context& context) {
   ClusterIdentity identity = state_.identity();
-  if (identity.version < 2) return;
+  if (identity.version < kRecoveryEpochClusterVersion) return;
   ++identity.reign;
   identity.reign_mark = context.position.timestamp.value();
   state_.Put(identity, context.records);

@@ -94,9 +94,10 @@ inline constexpr std::array<SettingInfo<Setting>, 24> kSettings = {{
 constexpr uint32_t VersionNeededBy(std::string_view name) {
   for (const SettingInfo<Setting>& info : kSettings) {
     if (info.name != name || info.setting <= Setting::kEtcdGroup) continue;
-    if (info.setting >= Setting::kRequireDeleteRange) return kClusterVersion15;
+    if (info.setting >= Setting::kRequireDeleteRange) return kDeleteAllGuardClusterVersion;
     if (info.setting >= Setting::kGroupMegabytesMax) return kGroupSizeClusterVersion;
-    return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion : kClusterVersion8;
+    return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion
+                                                       : kBackgroundRecordClusterVersion;
   }
   return 0;
 }

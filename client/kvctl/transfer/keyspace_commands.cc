@@ -97,7 +97,8 @@ void RunKeyspaceChange(const Context& context, const KeyspaceChange& change) {
 // From cluster version 15 the stores hide that history from the new keyspace's users.
 void RefuseRetainedHistory(const Context& context, const std::string& name) {
   client::AnyStore stores = context.stores();
-  if (OrFail(stores.Call(&v1::Cluster::Stub::Status, {})).cluster_version() >= kClusterVersion15)
+  if (OrFail(stores.Call(&v1::Cluster::Stub::Status, {})).cluster_version() >=
+      kKeyspaceReuseClusterVersion)
     return;
   auto list = OrFail(etcd_import::ListKeyspaces(&stores));
   if (!list.contains(name) || !list.at(name).keyspace().deleted()) return;

@@ -88,7 +88,7 @@ void ScheduleRole::Handle(const internal::v1::ScheduleRequest& parsed, const Sto
   absl::Status supported = CheckClusterVersion(
       "backups by the stores need", kBackupScheduleClusterVersion, cluster_->identity().version);
   if (parsed.change().set().paused())
-    supported.Update(CheckClusterVersion("a paused schedule needs", kClusterVersion19,
+    supported.Update(CheckClusterVersion("a paused schedule needs", kPausedScheduleClusterVersion,
                                          cluster_->identity().version));
   if (!supported.ok()) return done(supported);
   // A deposed leader could miss a schedule, or list an old restorable time.

@@ -215,7 +215,7 @@ uint64_t RetentionCutoff(const v1::BackupSchedule& schedule, Timestamp now, uint
 KeptChain KeptChainOf(const ScheduleRecord& record, const ClusterFacts& facts) {
   if (record.has_chain()) return {record.chain().handle().id(), record.chain().last()};
   const uint64_t id = record.last_full();
-  if (facts.version < kClusterVersion19 || !record.verified().error().empty() ||
+  if (facts.version < kKeptChainClusterVersion || !record.verified().error().empty() ||
       !record.new_history().empty() || record.last_full_end() < id)
     return {};
   return {id, record.last_full_end()};

@@ -258,7 +258,7 @@ OutputStep ChangeDriver::StepFor(OutputStepKind kind, const BulkPart& part) cons
     step.exclusive = record().request().exclusive() ||
                      (job.has_descriptor_range() && job.descriptor_range() == part.range_index());
     step.allows_expiry =
-        step.exclusive && context_->cluster->identity().version >= kClusterVersion15;
+        step.exclusive && context_->cluster->identity().version >= kBulkOutputClusterVersion;
     step.writer = Timestamp(job.submitted());
     // Staged rows delay a move for a limited time from the first round.
     if (record().attempt() != record().begun()) step.at = Timestamp(record().begun());

@@ -57,7 +57,7 @@ absl::Status CheckKeyspacePort(const shardctrler::State& state, const KeyspaceSp
 // The users of a new keyspace can read from its creation on, so no earlier key may be left then.
 absl::Status CheckNameIsFree(const ControllerRole& role, const shardctrler::KeyspaceRecord& known) {
   if (!known.spec.deleted || known.released || role.IsPurged(known.spec) ||
-      role.state().identity().version < kClusterVersion15)
+      role.state().identity().version < kKeyspaceReuseClusterVersion)
     return absl::OkStatus();
   return ConflictError("", absl::StrCat("the keys of the deleted keyspace ", known.spec.name,
                                         " are still being removed: try again"));

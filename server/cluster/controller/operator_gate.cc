@@ -107,7 +107,7 @@ std::optional<absl::Status> OperatorGate::Judge(const Asked& asked) const {
 
 // In a cluster of version 1 the force could not be recorded, and the store would never be empty.
 std::optional<absl::Status> OperatorGate::CheckForced(const Asked& asked) const {
-  bool recorded = role_->state().identity().version >= 2;
+  bool recorded = role_->state().identity().version >= kForcedDrainClusterVersion;
   if (recorded || asked.command.state != StoreState::kDraining) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "force: the cluster has version 1 until all its stores run a release that supports version "

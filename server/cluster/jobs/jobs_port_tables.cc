@@ -10,7 +10,9 @@
 
 namespace kvd::node {
 
-bool JobsPort::HandlesTables() const { return cluster_->identity().version >= kClusterVersion8; }
+bool JobsPort::HandlesTables() const {
+  return cluster_->identity().version >= kTableDescriptorClusterVersion;
+}
 
 std::optional<KeyRange> JobsPort::DescriptorKeysOf(const jobs::JobSpec& spec) const {
   return HandlesTables() ? jobs::OutputDescriptorKeys(spec) : std::nullopt;

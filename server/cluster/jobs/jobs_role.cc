@@ -39,7 +39,7 @@ void JobsRole::Tick() {
     coordinator_->SetByteRates(byte_rates_);
   }
   if (cluster_->identity().version >= kJobSharesClusterVersion) coordinator_->EnableShares();
-  if (cluster_->identity().version >= kClusterVersion22) coordinator_->EnableRecovery();
+  if (cluster_->identity().version >= kJobRecoveryClusterVersion) coordinator_->EnableRecovery();
   coordinator_->Tick(loop_->Now(), group_->timestamps().Now());
   WakeStores();
   RespondToWaiters();

@@ -75,10 +75,10 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
       spec->query && !supported.ok())
     return done(supported);
   if (spec->output.drop != jobs::Dropped::kNothing &&
-      cluster_->identity().version < kClusterVersion22)
-    return done(CheckClusterVersion("DROP needs", kClusterVersion22, cluster_->identity().version));
-  constexpr uint32_t kChecksVersion = 2;
-  spec->version_2 = cluster_->identity().version >= kChecksVersion;
+      cluster_->identity().version < kDropClusterVersion)
+    return done(
+        CheckClusterVersion("DROP needs", kDropClusterVersion, cluster_->identity().version));
+  spec->version_2 = cluster_->identity().version >= kJobChecksClusterVersion;
   if (cluster_->identity().version < kAccessClusterVersion) {
     spec->submitter.clear();
     if (spec->standing || spec->map.kind == jobs::CodeKind::kPipe)

@@ -25,7 +25,7 @@ const std::string& QuotaRole::Exchange(const internal::v1::QuotaTable& report) {
   table_revision_ = ledger_.revision();
   const internal::v1::QuotaTable table = ledger_.Table();
   table_ = table.SerializeAsString();
-  if (cluster_->identity().version < kClusterVersion19) return table_;
+  if (cluster_->identity().version < kQuotaTotalsClusterVersion) return table_;
   // After a failure, the next sample differs again.
   if (auto totals = sampler_.Sample(table, *totals_, loop_->Now()))
     log_.Propose(QuotaTotalsMachine::Command(*totals), [](const absl::Status&) {});

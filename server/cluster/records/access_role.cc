@@ -59,7 +59,7 @@ void AccessRole::Handle(const std::string& request, const StoreDone& done) {
   if (!parsed.has_command()) return Read(parsed, done);
   parsed.mutable_command()->set_version_11(cluster_->identity().version >=
                                            kKeyspacesClusterVersion);
-  parsed.mutable_command()->set_version_15(cluster_->identity().version >= kClusterVersion15);
+  parsed.mutable_command()->set_version_15(cluster_->identity().version >= kUserIdClusterVersion);
   if (!parsed.command().version_11() &&
       !parsed.command().change().set_user().etcd_keyspace().empty())
     return done(absl::FailedPreconditionError(

@@ -65,7 +65,7 @@ void BackgroundRole::Tick() {
   } else if (!pinned_at_zero_) {
     pinned_at_zero_ = group_->timestamps().Now();
   }
-  if (machines_.cluster->identity().version >= kClusterVersion8) RecordFailures();
+  if (machines_.cluster->identity().version >= kBackgroundRecordClusterVersion) RecordFailures();
 }
 
 void BackgroundRole::NoteWanted(Timestamp safe_point) { wanted_ = std::max(wanted_, safe_point); }
@@ -82,7 +82,7 @@ void BackgroundRole::RecordFailures() {
     } else if (machines_.background->FindJob(jobs::JobId(job.job_id())) == nullptr &&
                recorded < kFailedJobsRecordedMax) {
       *command.mutable_failed_job() = job;
-      if (machines_.cluster->identity().version < kClusterVersion22)
+      if (machines_.cluster->identity().version < kJobRecoveryClusterVersion)
         command.mutable_failed_job()->clear_published();
       ++recorded;
     }
@@ -92,8 +92,8 @@ void BackgroundRole::RecordFailures() {
 
 void BackgroundRole::Propose(const internal::v1::BackgroundCommand& command,
                              const MachineLog::Done& done) {
-  absl::Status supported =
-      CheckClusterVersion("this needs", kClusterVersion8, machines_.cluster->identity().version);
+  absl::Status supported = CheckClusterVersion("this needs", kBackgroundRecordClusterVersion,
+                                               machines_.cluster->identity().version);
   if (!supported.ok()) return done(supported);
   log_.Propose(BackgroundMachine::kByte + command.SerializeAsString(), done);
 }

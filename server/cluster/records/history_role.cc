@@ -13,7 +13,7 @@ constexpr Duration kMarkInterval = std::chrono::seconds(2);
 }  // namespace
 
 bool HistoryRole::IsEnabled() const {
-  return group_->ready() && cluster_->identity().version >= kClusterVersion15;
+  return group_->ready() && cluster_->identity().version >= kHistoryRecordClusterVersion;
 }
 
 void HistoryRole::Tick() {

@@ -83,7 +83,7 @@ void PinRole::HandleHistory(const v1::PinRequest::History& request, const StoreD
 void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
   if (request.has_history() && !request.name().empty())
     return done(absl::InvalidArgumentError("name must be empty in a request with history"));
-  if (request.has_history() && cluster_->identity().version >= kClusterVersion8)
+  if (request.has_history() && cluster_->identity().version >= kBackgroundRecordClusterVersion)
     return HandleHistory(request.history(), done);
   if (request.name().size() > kPinNameBytesMax)
     return done(LimitError("name", kPinNameBytesMax, request.name().size(), "bytes"));

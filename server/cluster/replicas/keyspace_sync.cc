@@ -33,7 +33,7 @@ void KeyspaceSync::Configure(const KeyspaceSpec& spec, uint32_t cluster_version,
   command.set_keyspace(spec.name);
   Writer w(command.mutable_configure());
   spec.Encode(w);
-  if (cluster_version >= kClusterVersion15) w.Byte(1);
+  if (cluster_version >= kKeyspaceReuseClusterVersion) w.Byte(1);
   group->Submit(shard::EtcdHandler::Wrap(command),
                 [progress = progress_, id = group->group()](const auto& result) {
                   progress->proposing.erase(id);

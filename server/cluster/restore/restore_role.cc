@@ -137,8 +137,8 @@ absl::Status RestoreRole::Start(const RestoreRecord& record) {
 }
 
 void RestoreRole::Handle(const internal::v1::RestoreRequest& request, const StoreDone& done) {
-  absl::Status supported = CheckClusterVersion("restores by the stores need", kClusterVersion19,
-                                               cluster_->identity().version);
+  absl::Status supported = CheckClusterVersion(
+      "restores by the stores need", kStoreRestoreClusterVersion, cluster_->identity().version);
   if (!supported.ok()) return done(supported);
   log_.Confirm([this, request, done](absl::Status status) {
     if (status.ok() && !group_->ready())

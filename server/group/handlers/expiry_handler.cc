@@ -100,7 +100,7 @@ std::optional<uint64_t> ExpiryHandler::ExpiringMillis() const {
 
 bool ExpiryHandler::MustAwait(const std::string& key, const storage::Version& version) {
   uint64_t end_ms = EndOf(version.expiry);
-  if (end_ms == 0 || replica_.cluster_version < kClusterVersion15 ||
+  if (end_ms == 0 || replica_.cluster_version < kExpiryWaitClusterVersion ||
       !replica_.meta.standby.writable())
     return false;
   std::optional<uint64_t> now_ms = ExpiringMillis();
@@ -112,7 +112,7 @@ bool ExpiryHandler::MustAwait(const std::string& key, const storage::Version& ve
 }
 
 bool ExpiryHandler::MustAwait(const KeyRange& range) {
-  if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kClusterVersion15 ||
+  if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kExpiryWaitClusterVersion ||
       !replica_.meta.standby.writable())
     return false;
   std::optional<uint64_t> next = NextDue();

@@ -37,7 +37,9 @@ struct ReplicaState {
     return awaiting_purge == meta.applied.index + 1 && !meta.hidden.empty();
   }
   // Whether new keys expire by the expiry clock, not by timestamps.
-  bool HasExpiringClock() const { return cluster_version >= 2 || meta.expiring.millis != 0; }
+  bool HasExpiringClock() const {
+    return cluster_version >= kExpiryWriteClusterVersion || meta.expiring.millis != 0;
+  }
   storage::MvccReader reader() const { return {engine, group, meta.outputs.overlay()}; }
   // Expires when the group is destroyed.
   std::weak_ptr<bool> Alive() const { return alive; }

@@ -54,7 +54,7 @@ void AnnounceUndo(Loop* loop, node::Node* node, const std::string& caller,
 
 void AskControllerToDeleteAll(Loop* loop, node::Node* node, const std::string& caller,
                               const Done& done) {
-  if (node->identity().version < kClusterVersion15) {
+  if (node->identity().version < kDeleteAllGuardClusterVersion) {
     WarnOfDeleteAll(caller, "it has no undo window below cluster version 15");
     return done(absl::OkStatus());
   }

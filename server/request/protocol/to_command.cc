@@ -318,7 +318,7 @@ absl::StatusOr<Command> ToCommand(RequestItem* item) {
 }
 
 absl::Status FitToClusterVersion(uint32_t version, Command* command) {
-  if (version >= kClusterVersion21) return absl::OkStatus();
+  if (version >= kTtlChangeClusterVersion) return absl::OkStatus();
   for (const auto* operations : {&command->operations, &command->otherwise}) {
     for (const Operation& op : *operations) {
       if (!op.ordered && !op.changes_ttl() && !op.is_expiring_increment()) continue;
@@ -327,7 +327,7 @@ absl::Status FitToClusterVersion(uint32_t version, Command* command) {
                        " need cluster version 21: finish the upgrade"));
     }
   }
-  if (version >= kClusterVersion8) return absl::OkStatus();
+  if (version >= kPutVersionClusterVersion) return absl::OkStatus();
   for (const shard::Condition& condition : command->conditions) {
     if (condition.test != shard::Condition::Test::kPutVersionEquals) continue;
     return absl::FailedPreconditionError(
