@@ -132,7 +132,7 @@ bool AttemptReports::TakeCrash(StoreId store, const Entry& entry, const AttemptR
 }
 
 void AttemptReports::ProposeOutcome(const AttemptId& id, const Command& command) {
-  leader_.propose(command, leader_.WhileAlive(
+  leader_.propose(command, leader_.lifetime.Bind(
                                [this, id](const absl::StatusOr<Result>&) { proposed_.erase(id); }));
 }
 
@@ -170,7 +170,7 @@ void AttemptReports::TakeBadRecord(const Entry& entry, const AttemptResult& resu
                    job = result.id.job](const absl::StatusOr<Result>&) {
       attempts_->MutableRun(job).tasks[task].not_before = kLongAgo;
     };
-    return leader_.propose(command, leader_.WhileAlive(resume));
+    return leader_.propose(command, leader_.lifetime.Bind(resume));
   }
   uint32_t most =
       leader_.options.bad_hits * Effective(entry.spec->limits, leader_.state->settings()).attempts;

@@ -85,7 +85,7 @@ void AttemptTable::Lose(JobId id, std::vector<AttemptId> attempts) {
   Command command = leader_.JobCommand(CommandKind::kLost, id);
   if (attempts.size() > kLostAtOnceMax) attempts.resize(kLostAtOnceMax);
   command.attempts = std::move(attempts);
-  leader_.propose(command, leader_.WhileAlive([this, id](const absl::StatusOr<Result>&) {
+  leader_.propose(command, leader_.lifetime.Bind([this, id](const absl::StatusOr<Result>&) {
     runs_[id].stale = true;
   }));
 }

@@ -28,7 +28,7 @@ class Coordinator {
               const FunctionCatalog* catalog, ChooseSplitters choose_splitters,
               CoordinatorOptions options);
   // Callbacks that come later do nothing.
-  ~Coordinator() { *leader_.alive = false; }
+  ~Coordinator() { leader_.lifetime.End(); }
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 

@@ -89,7 +89,7 @@ void JobDriver::StartJobs() {
     if (!at.ok()) return NotStarted(best, at.status());
     StartJob(best, *at);
   };
-  leader_.port->Now(*leader_.state->Find(best)->spec, leader_.WhileAlive(start));
+  leader_.port->Now(*leader_.state->Find(best)->spec, leader_.lifetime.Bind(start));
 }
 
 void JobDriver::StartJob(JobId id, Timestamp at) {
@@ -101,7 +101,7 @@ void JobDriver::StartJob(JobId id, Timestamp at) {
     start.strings = StaleInputs(
         ViewStates(*leader_.state, leader_.port->EndedViews(), leader_.clock), *entry->spec);
   }
-  leader_.propose(start, leader_.WhileAlive([this, id](const absl::StatusOr<Result>& result) {
+  leader_.propose(start, leader_.lifetime.Bind([this, id](const absl::StatusOr<Result>& result) {
     if (!result.ok()) return NotStarted(id, result.status());
     starting_ = false;
   }));

@@ -26,23 +26,24 @@ class JobSteps {
   template <class T>
   std::function<void(absl::StatusOr<T>)> Then(JobId id, std::function<void(const T&)> next) {
     steps_[id].busy = true;
-    return leader_.WhileAlive([this, id, next = std::move(next)](const absl::StatusOr<T>& answer) {
-      auto it = steps_.find(id);
-      if (it == steps_.end()) return;
-      Step& step = it->second;
-      step.busy = false;
-      if (answer.ok()) {
-        step.pause = Duration::zero();
-        step.error.clear();
-        return next(*answer);
-      }
-      BackOff(id, answer.status());
-      // A retry would fail too: on a full disk, the job's own files may take most of the space.
-      if (absl::IsInvalidArgument(answer.status()) ||
-          InfoOf(answer.status()).kind == ErrorKind::kDiskFull) {
-        EndJob(id, JobState::kFailed, step.error);
-      }
-    });
+    return leader_.lifetime.Bind(
+        [this, id, next = std::move(next)](const absl::StatusOr<T>& answer) {
+          auto it = steps_.find(id);
+          if (it == steps_.end()) return;
+          Step& step = it->second;
+          step.busy = false;
+          if (answer.ok()) {
+            step.pause = Duration::zero();
+            step.error.clear();
+            return next(*answer);
+          }
+          BackOff(id, answer.status());
+          // A retry would fail too: on a full disk, the job's own files may take most of the space.
+          if (absl::IsInvalidArgument(answer.status()) ||
+              InfoOf(answer.status()).kind == ErrorKind::kDiskFull) {
+            EndJob(id, JobState::kFailed, step.error);
+          }
+        });
   }
 
   void ProposeStep(const Command& command, std::function<void(const Result&)> next) {

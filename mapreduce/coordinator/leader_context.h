@@ -10,6 +10,7 @@
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/state/command.h"
 #include "mapreduce/coordinator/state/state.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/time.h"
 
 namespace kvd::jobs {
@@ -71,6 +72,7 @@ struct LeaderContext {
   std::vector<uint32_t> SampleTasks(const Entry& entry) const {
     std::vector<uint32_t> tasks;
     uint32_t count = std::min(entry.job.maps, options.samples_max);
+    tasks.reserve(count);
     for (uint32_t i = 0; i < count; ++i) {
       tasks.push_back(static_cast<uint32_t>(uint64_t{i} * entry.job.maps / count));
     }
@@ -83,15 +85,6 @@ struct LeaderContext {
     if (task.phase == Phase::kSample) return std::min(known->slice.bytes, options.sample_bytes);
     if (task.phase == Phase::kMap) return known->slice.bytes;
     return entry.ReduceInputBytes()[task.number];
-  }
-
-  // Wraps a callback so that it does nothing once the coordinator is destroyed.
-  template <class Callback>
-  auto WhileAlive(Callback callback) const {
-    return [weak = std::weak_ptr<bool>(alive), callback = std::move(callback)](const auto& result) {
-      auto held = weak.lock();
-      if (held != nullptr && *held) callback(result);
-    };
   }
 
   // Removes the jobs that the state no longer has from a map by job id.
@@ -111,7 +104,7 @@ struct LeaderContext {
   bool shares = false;             // see Coordinator::EnableShares
   bool recovers = false;           // see Coordinator::EnableRecovery
   std::set<JobId> inherited = {};  // jobs that ran when this leader began
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
 };
 
 }  // namespace kvd::jobs

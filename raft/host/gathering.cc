@@ -53,11 +53,9 @@ HostGathering::HostGathering(HostContext* host, const ReplicaTable* replicas, St
     : host_(*host),
       replicas_(*replicas),
       store_(*store),
-      number_(store->AddHost([host, loop = host->loop, alive = std::weak_ptr<bool>(host->alive)] {
-        loop->Post([host, alive] {
-          if (!alive.expired()) host->owner.RunTurn();
-        });
-      })) {}
+      number_(store->AddHost([loop = host->loop, turn = host->lifetime.Bind([host] {
+        host->owner.RunTurn();
+      })] { loop->Post(turn); })) {}
 
 std::optional<GatherState> HostGathering::Sum() {
   auto state_of = [this](GroupId id) -> std::optional<GatherState> {

@@ -33,7 +33,7 @@ Host::Host(Loop* loop, LogStore* log_store, Transport* transport, StoreGathering
 
 Host::~Host() {
   for (auto& [id, replica] : replicas_.all) replica->applier().FailProposals();
-  context_.alive.reset();
+  context_.lifetime.End();
 }
 
 void Host::CreateGroup(GroupId id, ReplicaId replica, const Configuration& configuration,

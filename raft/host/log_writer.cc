@@ -25,9 +25,7 @@ void LogWriter::Submit(std::vector<LogWrite> writes, InFlightWrite flight) {
   writes_in_flight_.push_back(std::move(flight));
   ++host_.counters.log_writes;
   host_.log_store->Write(host_.loop, std::move(writes),
-                         [this, alive = std::weak_ptr<bool>(host_.alive)] {
-                           if (!alive.expired()) OnWritten();
-                         });
+                         host_.lifetime.Bind([this] { OnWritten(); }));
 }
 
 Duration LogWriter::SyncWait() const {

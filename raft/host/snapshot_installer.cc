@@ -15,9 +15,9 @@ void SnapshotInstaller::Install(StoreId from, const SnapshotChunk& last,
   replica.incoming().Acknowledge(from, last, last.sequence, false, false);
   replica.state().state_machine->InstallSnapshot(
       std::move(stage), last.meta, replica.core().id(),
-      [this, alive = std::weak_ptr<bool>(host_.alive), from, last](const absl::Status& installed) {
-        if (!alive.expired()) OnStateInstalled(from, last, installed);
-      });
+      host_.lifetime.Bind([this, from, last](const absl::Status& installed) {
+        OnStateInstalled(from, last, installed);
+      }));
 }
 
 void SnapshotInstaller::OnChunk(Replica& replica, StoreId from, const SnapshotChunk& chunk) {

@@ -153,11 +153,10 @@ void Applier::FetchValues(absl::Span<const raft::ApplyItem> items) {
   for (size_t i = 1; i < items.size() && !IsFull(ahead); ++i) Rehearse(*items[i].entry, &ahead);
   fetches_values_ = true;
   expects_until_ = replica_.loop->Now() + kExpectsFor;
-  replica_.loop_disk.Fetch(values_, [this, alive = replica_.Alive()] {
-    if (alive.expired()) return;
+  replica_.loop_disk.Fetch(values_, replica_.lifetime.Bind([this] {
     fetches_values_ = false;
     if (replica_.attached) replica_.host->ResumeApplying(replica_.group);
-  });
+  }));
 }
 
 void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
@@ -167,7 +166,7 @@ void Applier::Expect(absl::Span<const raft::EntryPtr> entries) {
   for (size_t i = 0; i < entries.size() && !IsFull(ahead); ++i) Rehearse(*entries[i], &ahead);
   if (pieces == nullptr) return;
   expected_upto_ = entries.back()->index;
-  replica_.loop_disk.Fetch(pieces, [this, pieces, alive = replica_.Alive()] {
+  replica_.loop_disk.Fetch(pieces, [this, pieces, alive = replica_.lifetime.Observe()] {
     // A fetch in progress owns values_, so these pieces are discarded.
     if (alive.expired() || fetches_values_) return;
     if (values_ == nullptr || values_->bytes() > kValueBytesMax)

@@ -30,7 +30,7 @@ DataGroup::DataGroup(storage::Engine* engine, GroupId group, const DataGroupOpti
 
 // Callbacks that run while the parts are destroyed must find the group gone.
 DataGroup::~DataGroup() {
-  state_.alive.reset();
+  state_.lifetime.End();
   state_.engine->CancelIngestions();
 }
 
@@ -66,9 +66,9 @@ absl::Status DataGroup::Recover(const raft::GroupLog& log) {
   if (!absl::IsDataLoss(status)) return status;
   state_.halted = true;
   // Whether another replica has the state is known only once the group has started.
-  state_.loop->Post([this, alive = state_.Alive(), status] {
-    if (!alive.expired() && state_.attached) (void)state_.Halt(status);
-  });
+  state_.loop->Post(state_.lifetime.Bind([this, status] {
+    if (state_.attached) (void)state_.Halt(status);
+  }));
   return absl::OkStatus();
 }
 

@@ -48,7 +48,7 @@ void HiddenPurge::Run() {
     *page = FindPage(engine->base(), engine->group(), hidden, from);
     return false;
   };
-  auto found = [this, loop = replica_.loop, alive = replica_.Alive(), page] {
+  auto found = [this, loop = replica_.loop, alive = replica_.lifetime.Observe(), page] {
     // Without a worker, the next page would otherwise be read within this call.
     loop->Post([this, alive, page] {
       if (!alive.expired()) Delete(*page);

@@ -123,19 +123,17 @@ void LayerMaintenance::IngestFile(const storage::SharedLayers& layers) {
   std::optional<MayWaitForDisk> may_wait;
   if (replica_.options.layer_worker == nullptr) may_wait.emplace();
   LoopWorker(replica_.loop, replica_.options.layer_worker)
-      .Run([file] { return file->Step(); },
-           [this, alive = replica_.Alive(), file, id = rows->id] {
-             if (alive.expired()) return;
-             ingesting_ = false;
-             const absl::StatusOr<KeyRange>& range = file->result();
-             if (!replica_.attached || file->generation() != replica_.engine->generation()) return;
-             if (range.ok()) {
-               ingested_ = Ingested{id, *range, file->generation()};
-               return Run();
-             }
-             next_file_ = replica_.loop->Now() + kFullDiskPause;
-             if (!absl::IsResourceExhausted(range.status())) replica_.Unread(range.status());
-           });
+      .Run([file] { return file->Step(); }, replica_.lifetime.Bind([this, file, id = rows->id] {
+        ingesting_ = false;
+        const absl::StatusOr<KeyRange>& range = file->result();
+        if (!replica_.attached || file->generation() != replica_.engine->generation()) return;
+        if (range.ok()) {
+          ingested_ = Ingested{id, *range, file->generation()};
+          return Run();
+        }
+        next_file_ = replica_.loop->Now() + kFullDiskPause;
+        if (!absl::IsResourceExhausted(range.status())) replica_.Unread(range.status());
+      }));
 }
 
 void LayerMaintenance::FinishFile() {

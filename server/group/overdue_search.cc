@@ -47,9 +47,7 @@ void OverdueSearch::Run() {
     return false;
   };
   LoopWorker(replica_.loop, replica_.options.layer_worker)
-      .Run(std::move(scan), [this, alive = replica_.Alive(), page] {
-        if (!alive.expired()) Take(*page);
-      });
+      .Run(std::move(scan), replica_.lifetime.Bind([this, page] { Take(*page); }));
 }
 
 // A page is scanned again until its overdue keys are gone.

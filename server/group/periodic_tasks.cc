@@ -54,9 +54,8 @@ void PeriodicTasks::ProposeNextTask() {
     if (!task) continue;
     task_in_flight_ = true;
     KVD_FAULT_POINT(kDutyProposed);
-    return proposer_->Propose(*std::move(task), [this, alive = replica_.Alive()](const auto&) {
-      if (!alive.expired()) task_in_flight_ = false;
-    });
+    return proposer_->Propose(
+        *std::move(task), replica_.lifetime.Bind([this](const auto&) { task_in_flight_ = false; }));
   }
 }
 

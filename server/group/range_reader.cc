@@ -107,7 +107,7 @@ void RangeReader::ReadRanges(Command&& command, CommandCallback callback) {
 
 void RangeReader::ContinueRangeRead(const std::shared_ptr<RangeRead>& read) {
   if (!replica_.ready() || replica_.term != read->term) return read->callback(replica_.NotLeader());
-  Task again = [this, read, alive = replica_.Alive()] {
+  Task again = [this, read, alive = replica_.lifetime.Observe()] {
     if (alive.expired() || !replica_.attached)
       return read->callback(absl::UnavailableError("the replica is stopping"));
     ContinueRangeRead(read);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/group/maintenance/snapshot_scan.h"
 
 namespace kvd::shard {
@@ -61,12 +62,11 @@ class GroupSnapshotReader : public raft::SnapshotReader {
           slot->chunk = scan->Read(sequence);
           return false;
         },
-        [this, slot, alive = std::weak_ptr<bool>(alive_)] {
-          if (alive.expired()) return;
+        lifetime_.Bind([this, slot] {
           slot->ready = true;
           if (slot->total_bytes != 0) total_bytes_ = slot->total_bytes;
           if (std::exchange(awaited_, false) && on_there) on_there();
-        });
+        }));
   }
 
   const ReplicaState* const replica_;
@@ -77,7 +77,7 @@ class GroupSnapshotReader : public raft::SnapshotReader {
   uint64_t first_ = 0;
   uint64_t total_bytes_ = 0;
   bool awaited_ = false;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace
@@ -128,7 +128,8 @@ void Snapshots::Install(std::unique_ptr<raft::SnapshotStage> stage, const raft::
       replica_.events.on_damaged_snapshot, replica_.options.machine != nullptr);
   LoopWorker(replica_.loop, replica_.options.snapshot_installer)
       .Run([installation] { return installation->Step(); },
-           [this, alive = replica_.Alive(), installation, meta, replica, done = std::move(done)] {
+           [this, alive = replica_.lifetime.Observe(), installation, meta, replica,
+            done = std::move(done)] {
              if (alive.expired()) return done(absl::CancelledError("the replica was removed"));
              replica_.installing = false;
              done(TakeOver(installation->result(), meta, replica));

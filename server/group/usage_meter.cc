@@ -35,9 +35,9 @@ void RunSnapshotJob(const ReplicaState& replica, SnapshotJob<Scan> job, Done don
     return false;
   };
   LoopWorker(replica.loop, replica.options.copy_reader)
-      .Run(std::move(step), [&replica, alive = replica.Alive(), result, done] {
-        if (!alive.expired() && replica.attached) done(*result);
-      });
+      .Run(std::move(step), replica.lifetime.Bind([&replica, result, done] {
+        if (replica.attached) done(*result);
+      }));
 }
 
 }  // namespace
@@ -60,11 +60,10 @@ void UsageMeter::OnRoleChange() {
 
 void UsageMeter::Wake() {
   if (!replica_.attached || scanning_ || std::exchange(waking_, true)) return;
-  replica_.loop->Post([this, alive = replica_.Alive()] {
-    if (alive.expired()) return;
+  replica_.loop->Post(replica_.lifetime.Bind([this] {
     waking_ = false;
     Run();
-  });
+  }));
 }
 
 void UsageMeter::Run() {

@@ -52,14 +52,12 @@ void OwnerStorage::Start() {
     ranges.pop_back();
     return true;
   };
-  LoopWorker(loop_, worker)
-      .Run(std::move(step), [this, alive = std::weak_ptr(alive_), sums, began = loop_->Now()] {
-        if (alive.expired()) return;
-        bytes_ = std::move(*sums);
-        Duration pause = std::clamp<Duration>(100 * (loop_->Now() - began), std::chrono::seconds(4),
-                                              std::chrono::seconds(60));
-        timer_ = loop_->After(UntilNext(loop_->Now(), pause), [this] { Start(); });
-      });
+  LoopWorker(loop_, worker).Run(std::move(step), lifetime_.Bind([this, sums, began = loop_->Now()] {
+    bytes_ = std::move(*sums);
+    Duration pause = std::clamp<Duration>(100 * (loop_->Now() - began), std::chrono::seconds(4),
+                                          std::chrono::seconds(60));
+    timer_ = loop_->After(UntilNext(loop_->Now(), pause), [this] { Start(); });
+  }));
 }
 
 }  // namespace kvd::monitor

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kvd/v1/monitor.pb.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/cluster/replicas/groups.h"
 
@@ -27,7 +28,7 @@ class OwnerStorage {
   void Start();
   void Stop() {
     timer_.reset();
-    alive_.reset();
+    lifetime_.End();
   }
   const Bytes& bytes() const { return bytes_; }
 
@@ -39,7 +40,7 @@ class OwnerStorage {
   const node::RulesCopy* const rules_;
   Bytes bytes_;
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::monitor

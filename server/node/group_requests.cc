@@ -63,7 +63,7 @@ void GroupRequests::ShardStep(const wire::ShardStepRequest& request, const Store
 void GroupRequests::AwaitDisk(const shard::DataGroup& group, std::shared_ptr<Pieces> pieces,
                               const StoreDone& done,
                               std::function<void(std::shared_ptr<Pieces>)> again) {
-  auto fetched = [alive = node_.alive, pieces, done, again = std::move(again)] {
+  auto fetched = [alive = node_.lifetime, pieces, done, again = std::move(again)] {
     if (alive.expired()) return done(absl::UnavailableError("the store is stopping"));
     again(pieces);
   };
@@ -162,7 +162,7 @@ void GroupRequests::FetchOnWorker(const shard::DataGroup& group,
   auto job = group.handlers().shards.PrepareExport(request);
   if (!job.ok()) return RespondWithRows(group, job.status(), done);
   auto rows = std::make_shared<absl::StatusOr<shard::ExportedRows>>();
-  auto respond = [this, alive = node_.alive, id = group.group(), version = group.state_version(),
+  auto respond = [this, alive = node_.lifetime, id = group.group(), version = group.state_version(),
                   rows, done] {
     if (alive.expired()) return done(absl::UnavailableError("the store is stopping"));
     LocalGroup* local = node_.groups->Find(id);

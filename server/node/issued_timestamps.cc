@@ -43,13 +43,12 @@ void IssuedTimestamps::Ask(std::function<void(absl::Status)> done) {
   if (IsElsewhere(loop_)) {
     // What was heard counts there by the time that it is told.
     auto home = ComesHome<absl::Status>(loop_, std::move(done));
-    loop_->Post([this, alive = std::weak_ptr<bool>(alive_), home] {
-      if (alive.expired()) return;
+    loop_->Post(lifetime_.Bind([this, home] {
       Ask([this, home](const absl::Status& told) {
         Look();
         home(told);
       });
-    });
+    }));
     return;
   }
   next_.push_back(std::move(done));
@@ -76,14 +75,14 @@ void IssuedTimestamps::BeginRound() {
                        if (round != round_) return;
                        --calls_;
                        if (answer.ok() && answer->has_issued()) answered_.insert(store);
-                       loop_->Post([this, alive = std::weak_ptr<bool>(alive_), round] {
-                         if (!alive.expired() && round == round_) EndRoundIfTold();
-                       });
+                       loop_->Post(lifetime_.Bind([this, round] {
+                         if (round == round_) EndRoundIfTold();
+                       }));
                      });
   }
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_), round = round_] {
-    if (!alive.expired() && round == round_) EndRoundIfTold();
-  });
+  loop_->Post(lifetime_.Bind([this, round = round_] {
+    if (round == round_) EndRoundIfTold();
+  }));
 }
 
 // Stores have no other need of it: it is asked for when something is about to be refused by it.
@@ -102,9 +101,9 @@ void IssuedTimestamps::AskSetting() {
                       if (round != round_) return;
                       --calls_;
                       setting_told_ = true;
-                      loop_->Post([this, alive = std::weak_ptr<bool>(alive_), round] {
-                        if (!alive.expired() && round == round_) EndRoundIfTold();
-                      });
+                      loop_->Post(lifetime_.Bind([this, round] {
+                        if (round == round_) EndRoundIfTold();
+                      }));
                     });
 }
 

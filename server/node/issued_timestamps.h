@@ -9,6 +9,7 @@
 #include <set>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/replicas/groups.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
@@ -68,7 +69,7 @@ class IssuedTimestamps : public shard::ClusterClock {
   size_t calls_ = 0;  // under way
   bool setting_told_ = false;
   bool stopped_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -66,7 +66,7 @@ LaneSet::LaneSet(const NodeContext& node, const std::vector<service::Forwarder*>
   surroundings.options = node_.options.dispatcher;
   for (size_t i = 0; i < node_.host->size(); ++i) {
     lanes_.push_back(std::make_unique<Lane>(i, surroundings, forwarders[i]));
-    lanes_.back()->router().on_outdated = [this, alive = node_.alive] {
+    lanes_.back()->router().on_outdated = [this, alive = node_.lifetime] {
       if (!IsElsewhere(node_.loop)) return node_.report_soon();
       node_.loop->Post([this, alive] {
         if (!alive.expired()) node_.report_soon();
@@ -86,9 +86,7 @@ void LaneSet::TakeRouting(const v1::RoutingResponse& routing) {
 
 void LaneSet::NoteAddress(StoreId store, const std::string& address) {
   if (IsElsewhere(node_.loop)) {
-    node_.loop->Post([this, alive = node_.alive, store, address] {
-      if (!alive.expired()) NoteAddress(store, address);
-    });
+    node_.loop->Post(node_.lifetime.Bind([this, store, address] { NoteAddress(store, address); }));
     return;
   }
   node_.routing->NoteAddress(store, address, /*itself=*/true);

@@ -53,7 +53,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
                .caller = &caller_,
                .issued = &issued_,
                .report_soon = [this] { reporter_.ReportSoon(); },
-               .alive = alive_},
+               .lifetime = lifetime_.Observe()},
       router_(nullptr, host, groups, &routing_, options_.store, options_.address),
       lanes_(context_, forwarders) {
   caller_.set_who([this](wire::Who* who) { FillWho(who); });
@@ -75,12 +75,12 @@ Node::~Node() {
 }
 
 void Node::Stop() {
-  if (alive_ == nullptr) return;  // stopped already, and what it used may be gone
+  if (lifetime_.ended()) return;  // stopped already, and what it used may be gone
   context_.groups->on_created = nullptr;
   context_.groups->on_removing = nullptr;
   tick_.reset();
   issued_.Stop();
-  alive_.reset();
+  lifetime_.End();
   caller_.Close();
   router_.Stop();
   for (auto& lane : lanes_.all()) lane->router().Stop();
@@ -250,7 +250,7 @@ void Node::RouteStandby(const std::string& request, const StoreDone& done) {
                             std::chrono::seconds(2), done);
   }
   if (!parsed.has_assign()) return roles_.AskStandby(parsed, done);
-  auto find = [this, alive = context_.alive,
+  auto find = [this, alive = context_.lifetime,
                id = parsed.assign().group_id()]() -> absl::StatusOr<shard::DataGroup*> {
     auto local =
         alive.expired() ? absl::UnavailableError("the store is stopping") : context_.Leading(id);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/jobs/job_station.h"
 #include "server/node/background_pacer.h"
 #include "server/node/controller_roles.h"
@@ -107,7 +108,7 @@ class Node : public NodeEvents {
   void TakeReport(const wire::StoreRequest& asked, const StoreDone& done);
 
   const NodeOptions options_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   client::Routing routing_;
   GroupCaller caller_;
   RemotePort port_;

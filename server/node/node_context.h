@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "server/cluster/controller/controller_role.h"
@@ -106,7 +107,7 @@ struct NodeContext {
   // Sends the next report to the controller early.
   const std::function<void()> report_soon;
   // Expires when the node stops.
-  const std::weak_ptr<bool> alive;
+  const Lifetime::Observer lifetime;
 };
 
 }  // namespace kvd::node

@@ -71,14 +71,14 @@ void NodeIdentity::Bootstrap(std::function<void(absl::Status)> done) {
   raise.identity.version = marked_version_;
   raise.identity.birth = identity_.birth;
   raise.stores = {node_.options.store};
-  roles_->controller()->Propose(raise, [this, alive = node_.alive](const auto& result) {
-    if (alive.expired() || !result.ok() || roles_->controller() == nullptr) return;
+  roles_->controller()->Propose(raise, node_.lifetime.Bind([this](const auto& result) {
+    if (!result.ok() || roles_->controller() == nullptr) return;
     wire::ReportResponse report;
     ToWire(roles_->controller()->identity(), report.mutable_who());
     TakeIdentity(report);
     // Before the creation of the first data group ends.
     roles_->history()->Tick();
-  });
+  }));
 }
 
 }  // namespace kvd::node

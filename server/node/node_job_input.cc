@@ -19,21 +19,20 @@ std::function<absl::StatusOr<wire::JobCutResponse>()> CutWork(const shard::DataG
 void CutRange(const NodeContext& node, JobStation* station, const shard::DataGroup& group,
               const wire::JobCutRequest& request, const StoreDone& done) {
   if (station == nullptr) return done(absl::NotFoundError("this store does not run jobs"));
-  auto answer = [&node, alive = node.alive, id = request.group_id(),
-                 compares = !request.compared().empty(), state = group.state_version(),
-                 done](absl::StatusOr<wire::JobCutResponse> cut) {
-    if (alive.expired()) return;
-    auto local = node.Leading(id);
-    if (!cut.ok())
-      return done(local.ok() && !absl::IsUnavailable(cut.status())
-                      ? (*local)->group->Unreadable(cut.status())
-                      : cut.status());
-    if (compares && (!local.ok() || (*local)->group->state_version() != state))
-      return done(absl::UnavailableError("the group's leader has changed"));
-    wire::StoreResponse response;
-    response.mutable_job_cut()->Swap(&*cut);
-    done(std::move(response));
-  };
+  auto answer = node.lifetime.Bind(
+      [&node, id = request.group_id(), compares = !request.compared().empty(),
+       state = group.state_version(), done](absl::StatusOr<wire::JobCutResponse> cut) {
+        auto local = node.Leading(id);
+        if (!cut.ok())
+          return done(local.ok() && !absl::IsUnavailable(cut.status())
+                          ? (*local)->group->Unreadable(cut.status())
+                          : cut.status());
+        if (compares && (!local.ok() || (*local)->group->state_version() != state))
+          return done(absl::UnavailableError("the group's leader has changed"));
+        wire::StoreResponse response;
+        response.mutable_job_cut()->Swap(&*cut);
+        done(std::move(response));
+      });
   station->store()->Cut(CutWork(group, request), std::move(answer));
 }
 

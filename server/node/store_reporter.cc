@@ -167,13 +167,12 @@ void StoreReporter::TakeAnswer(const wire::ReportResponse& report) {
   for (const auto& orphan : report.orphans()) {
     const auto& ids = report.removed_replica_ids();
     bool removed = std::find(ids.begin(), ids.end(), orphan.replica_id()) != ids.end();
-    node_.loop->Post([this, alive = node_.alive, group = GroupId(orphan.group_id()),
-                      replica = ReplicaId(orphan.replica_id()), removed] {
-      if (alive.expired()) return;
+    node_.loop->Post(node_.lifetime.Bind([this, group = GroupId(orphan.group_id()),
+                                          replica = ReplicaId(orphan.replica_id()), removed] {
       auto done = [](const absl::Status&) {};
       removed ? node_.groups->Remove(group, replica, done)
               : node_.groups->Disown(group, replica, done);
-    });
+    }));
   }
 }
 

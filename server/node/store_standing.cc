@@ -43,9 +43,7 @@ void StoreStanding::HoldUntilKnown() {
     if (node_.loop->Now() >= held_until_) return copies_.Confirm();
     if (node_.loop->Now() < next_hasty_standing_) return;
     next_hasty_standing_ = node_.loop->Now() + kHastyInterval;
-    node_.loop->Post([this, alive = node_.alive] {
-      if (!alive.expired()) AskStanding();
-    });
+    node_.loop->Post(node_.lifetime.Bind([this] { AskStanding(); }));
   });
 }
 

@@ -63,7 +63,7 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
           })) {}
 
 Dispatcher::~Dispatcher() {
-  alive_.reset();
+  lifetime_.End();
   turns_.EndAll();
   transactions_.reset();
   watches_.reset();
@@ -300,7 +300,7 @@ void Dispatcher::ExecuteWrite(const RequestPtr& request, const Route& route) {
   }
   BeginReplication(request.get(), route.here->host());
   // What is left of the item tells which response to make.
-  shard::CommandCallback answer = [this, alive = std::weak_ptr<bool>(alive_), request, route,
+  shard::CommandCallback answer = [this, alive = lifetime_.Observe(), request, route,
                                    end_turns](absl::StatusOr<shard::CommandResult> result) {
     if (!alive.expired()) EndReplication(request.get());
     // A write that changed nothing leaves the turn as it is.
@@ -406,13 +406,12 @@ void Dispatcher::OnShardsChanged() {
 // Not within the turn that applies the change.
 void Dispatcher::ResumeHeld() {
   if (held_.empty()) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  loop_->Post(lifetime_.Bind([this] {
     std::deque<Held> held;
     held.swap(held_);
     held_bytes_ = 0;
     for (Held& h : held) Dispatch(h.request);
-  });
+  }));
 }
 
 }  // namespace kvd::service

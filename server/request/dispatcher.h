@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "raft/host/host.h"
 #include "server/request/forward/forward_monitor.h"
 #include "server/request/forward/proxy_writer.h"
@@ -297,7 +298,7 @@ class Dispatcher {
   size_t held_bytes_ = 0;
   std::map<AwaitingId, Awaiting> awaiting_;
   uint64_t next_held_ = 1;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::service

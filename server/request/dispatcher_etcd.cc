@@ -32,9 +32,7 @@ void Dispatcher::EndAwaiting(AwaitingId id) {
   auto awaiting = awaiting_.find(id);
   if (awaiting == awaiting_.end() || awaiting->second.revision == 0) return;
   awaiting->second.revision = 0;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_), id] {
-    if (!alive.expired()) Dispatch(awaiting_.extract(id).mapped().request);
-  });
+  loop_->Post(lifetime_.Bind([this, id] { Dispatch(awaiting_.extract(id).mapped().request); }));
 }
 
 void Dispatcher::OnRevision(GroupId group, int64_t revision) {

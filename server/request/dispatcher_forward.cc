@@ -47,13 +47,12 @@ void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
   }
   // As with another store, the target group decides, and this dispatcher follows its redirects.
   bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
-  loops_->Carry(
-      route.group, PassedOn(request, route, kept),
-      [this, alive = std::weak_ptr<bool>(alive_), request, route, kept](ResponseItem answer) {
-        if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
-        answer.set_id(request->item.id());
-        request->done(std::move(answer));
-      });
+  loops_->Carry(route.group, PassedOn(request, route, kept),
+                [this, alive = lifetime_.Observe(), request, route, kept](ResponseItem answer) {
+                  if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
+                  answer.set_id(request->item.id());
+                  request->done(std::move(answer));
+                });
 }
 
 void Dispatcher::Forward(const RequestPtr& request, const Route& route) {

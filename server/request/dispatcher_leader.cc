@@ -10,7 +10,7 @@ namespace kvd::service {
 bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, MonotonicTime until) {
   // Below half of a client's attempt timeout, after which the client reduces its window.
   constexpr Duration kWaitMax = milliseconds(900);
-  if (until == kLongAgo || alive_ == nullptr) return false;
+  if (until == kLongAgo || lifetime_.ended()) return false;
   MonotonicTime now = loop_->Now();
   if (request->leader_deadline == kLongAgo) request->leader_deadline = now + kWaitMax;
   until = std::min(until, request->leader_deadline);
@@ -22,7 +22,7 @@ bool Dispatcher::AwaitLeader(const RequestPtr& request, GroupId group, Monotonic
 
 void Dispatcher::AwaitChanges(const RequestPtr& request, const Route& route) {
   watches_->Begin(route.group, request->item.changes(),
-                  [this, alive = std::weak_ptr<bool>(alive_), request, route](auto changes) {
+                  [this, alive = lifetime_.Observe(), request, route](auto changes) {
                     if (!changes.ok() && alive.expired())
                       return Refuse(request->item, Route(), changes.status(), request->done);
                     if (InfoOf(changes.status()).kind == ErrorKind::kShardMoved) {
@@ -48,7 +48,7 @@ void Dispatcher::AskOfLeases(const RequestPtr& request, const Route& route) {
                   route.here->ready() ? writable : NotLeadingError(route, identity_.store),
                   request->done);
   leases_->Begin(route.group, request->item.lease(),
-                 [this, alive = std::weak_ptr<bool>(alive_), request, route](auto told) {
+                 [this, alive = lifetime_.Observe(), request, route](auto told) {
                    if (!told.ok()) {
                      Route now = alive.expired() ? Route() : RouteOf(*request);
                      return Refuse(request->item, now, told.status(), request->done);

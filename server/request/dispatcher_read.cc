@@ -119,7 +119,7 @@ bool Dispatcher::AwaitTurn(const RequestPtr& request, const Route& route) {
   request->in_turn = true;
   milliseconds tried(std::min<uint64_t>(get->tried_ms(), kTriedMillisMax));
   WaitsOf(request.get()).Begin(RequestWaits::kLocks, loop_->Now());
-  turns_.Await(key, tried, [this, alive = std::weak_ptr<bool>(alive_), request] {
+  turns_.Await(key, tried, [this, alive = lifetime_.Observe(), request] {
     absl::Status stops = absl::UnavailableError("the store is stopping");
     alive.expired() ? Refuse(request->item, Route(), stops, request->done) : Dispatch(request);
   });

@@ -16,7 +16,7 @@ bool Dispatcher::NeedsTurn(const Request& request) const {
 }
 
 Task Dispatcher::UnlessStopped(const RequestPtr& request, Task task) {
-  return [alive = std::weak_ptr<bool>(alive_), request, task = std::move(task)]() mutable {
+  return [alive = lifetime_.Observe(), request, task = std::move(task)]() mutable {
     if (!alive.expired()) return task();
     ResponseItem out;
     out.set_id(request->item.id());

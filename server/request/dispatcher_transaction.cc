@@ -42,7 +42,7 @@ void Dispatcher::ExecuteStep(const Route& route, shard::Command step,
   }
   reservations_.Add(route.group, reservation, step.conditions);
   participant.Prepare(route.here, std::move(step),
-                      [this, alive = std::weak_ptr<bool>(alive_),
+                      [this, alive = lifetime_.Observe(),
                        done = std::move(done)](absl::StatusOr<shard::CommandResult> result) {
                         // No resolve step will resume the writes that have waited for its locks.
                         if (!alive.expired() && !result.ok()) ResumeHeld();

@@ -22,9 +22,7 @@ bool LeaderWait::Add(GroupId group, MonotonicTime until, size_t bytes, Task resu
 
 void LeaderWait::Wake(GroupId group) {
   if (!queues_.contains(group)) return;
-  loop_->Post([this, group, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Resume(group);
-  });
+  loop_->Post(lifetime_.Bind([this, group] { Resume(group); }));
 }
 
 void LeaderWait::Resume(GroupId group) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 
 namespace kvd::service {
@@ -39,7 +40,7 @@ class LeaderWait {
   std::map<GroupId, Queue> queues_;
   size_t requests_ = 0;
   size_t bytes_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::service

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "shardctrler/driver/port.h"
 #include "shardctrler/state/command.h"
@@ -87,21 +88,20 @@ class Driver {
   bool leads_ = false;
   uint64_t attempts_ = 0;
   std::map<OperationId, Run> runs_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 template <class T>
 Port::Done<T> Driver::Then(OperationId id, std::function<void(const T&)> next) {
-  return [this, alive = std::weak_ptr<bool>(alive_), id, attempt = runs_.at(id).attempt,
-          next = std::move(next)](const absl::StatusOr<T>& answer) {
-    if (alive.expired()) return;
+  return lifetime_.Bind([this, id, attempt = runs_.at(id).attempt,
+                         next = std::move(next)](const absl::StatusOr<T>& answer) {
     auto run = runs_.find(id);
     if (run == runs_.end() || run->second.attempt != attempt) return;
     if (!answer.ok()) return Fail(id, answer.status());
     // It has come past what was in its way.
     if (++run->second.answered > run->second.answered_before) run->second.trouble.clear();
     next(*answer);
-  };
+  });
 }
 
 }  // namespace kvd::shardctrler

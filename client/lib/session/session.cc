@@ -78,11 +78,11 @@ void Session::Send(uint64_t id) {
   call.waiting_answer = true;
   call.sent_at = loop_->Now();
   Duration timeout = std::min(options_.attempt_timeout, call.deadline - call.sent_at);
-  network_->Call(call.address, call.item, timeout,
-                 [this, id, attempt = call.attempt,
-                  alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<ResponseItem> answer) {
-                   if (!alive.expired()) OnAnswer(id, attempt, std::move(answer));
-                 });
+  network_->Call(
+      call.address, call.item, timeout,
+      lifetime_.Bind([this, id, attempt = call.attempt](absl::StatusOr<ResponseItem> answer) {
+        OnAnswer(id, attempt, std::move(answer));
+      }));
 }
 
 void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseItem> answer) {

@@ -15,6 +15,7 @@
 #include "client/lib/session/range_cache.h"
 #include "client/lib/session/send_window.h"
 #include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/items/items.h"
 #include "proto/network/network.h"
@@ -150,7 +151,7 @@ class Session {
   absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
   std::unique_ptr<Timer> new_calls_timer_;     // see WatchDeadline
   std::map<std::string, SendWindow> windows_;  // by address
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::client

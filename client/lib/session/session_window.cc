@@ -38,9 +38,7 @@ void Session::LeaveWindow(Call& call) {
   if (window.waiting.empty() || window.drains) return;
   // Once for all answers that come together.
   window.drains = true;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_), address = call.address] {
-    if (!alive.expired()) SendQueued(address);
-  });
+  loop_->Post(lifetime_.Bind([this, address = call.address] { SendQueued(address); }));
 }
 
 void Session::SendQueued(const std::string& address) {

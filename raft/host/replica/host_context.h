@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "raft/host/replica/host_types.h"
 #include "raft/host/replica/store_status.h"
 
@@ -33,9 +34,7 @@ struct HostContext {
   }
   void RequestTurn() {
     if (std::exchange(turn_scheduled, true)) return;
-    loop->Post([this, host = std::weak_ptr<bool>(alive)] {
-      if (!host.expired()) owner.RunTurn();
-    });
+    loop->Post(lifetime.Bind([this] { owner.RunTurn(); }));
   }
   void FlushMessages() {
     for (auto& [store, messages] : outgoing) {
@@ -60,7 +59,7 @@ struct HostContext {
   uint64_t turn_bytes = 0;       // taken in since the last turn
   size_t proposals_waiting = 0;  // of all groups
   // Completions that arrive after the host is gone find this expired.
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
 };
 
 }  // namespace kvd::raft

@@ -125,7 +125,7 @@ void Agent::Continue(uint64_t id) {
   auto worker =
       static_cast<size_t>(std::min_element(steps_.begin(), steps_.end()) - steps_.begin());
   ++steps_[worker];
-  auto step = [this, loop = sources_.loop, alive = std::weak_ptr(alive_), id, worker, task] {
+  auto step = [this, loop = sources_.loop, alive = lifetime_.Observe(), id, worker, task] {
     loop->Post([this, alive, id, worker, task, bytes = task->Step()] {
       if (alive.expired()) return;
       --steps_[worker];
@@ -139,11 +139,10 @@ void Agent::ContinueAfter(uint64_t id, Duration delay) {
   Running& running = running_.at(id);
   running.pause = sources_.loop->After(delay, [this, id, task = running.task.get()] {
     // Not from within its own timer.
-    sources_.loop->Post([this, alive = std::weak_ptr(alive_), id, task] {
-      if (alive.expired()) return;
+    sources_.loop->Post(lifetime_.Bind([this, id, task] {
       auto found = running_.find(id);
       if (found != running_.end() && found->second.task.get() == task) Continue(id);
-    });
+    }));
   });
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/cluster_identity.h"
 #include "server/backup/agent/chain_hash_task.h"
 #include "server/backup/agent/environment.h"
@@ -78,7 +79,7 @@ class Agent {
   MonotonicTime share_paced_until_ = kLongAgo;
   ChainCache chain_cache_;
   std::optional<node::BlockStager> stager_;  // from the first restore on
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::backup

@@ -88,7 +88,7 @@ void ScheduleDriver::Log() {
   changed_ = false;
   logging_ = true;
   record_.set_revision(record_.revision() + 1);
-  auto logged = [this, alive = std::weak_ptr(alive_), removes = record_.removed(),
+  auto logged = [this, alive = lifetime_.Observe(), removes = record_.removed(),
                  waiting = std::exchange(waiting_, {})](const absl::Status& status) {
     for (const MachineLog::Done& done : waiting)
       done(absl::IsAborted(status) ? absl::UnavailableError(status.message()) : status);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/backup/schedule_tasks.h"
 #include "server/cluster/backup/store_checks.h"
 #include "server/cluster/backup/target_survey.h"
@@ -89,7 +90,7 @@ class ScheduleDriver {
   MonotonicTime next_retention_check_ = kLongAgo;
   MonotonicTime backup_began_ = context_.loop->Now();
   uint64_t warned_at_;  // the last `abandoned_at` that the log has
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -53,9 +53,9 @@ class StagePlanJob : public Job {
 template <class Result>
 std::function<void(Result)> BlockStager::Resume(uint64_t id,
                                                 void (BlockStager::*method)(uint64_t, Result)) {
-  return [this, alive = std::weak_ptr(alive_), id, method](Result result) {
-    if (!alive.expired() && calls_.contains(id)) (this->*method)(id, std::move(result));
-  };
+  return lifetime_.Bind([this, id, method](Result result) {
+    if (calls_.contains(id)) (this->*method)(id, std::move(result));
+  });
 }
 
 void BlockStager::Stage(const internal::v1::BulkRequest& identity, v1::StageBlocksRequest request,

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/worker.h"
 #include "server/cluster/bulk/ask_bulk.h"
 #include "server/cluster/bulk/stage_plan.h"
@@ -52,7 +53,7 @@ class BlockStager {
   Worker* const worker_;
   uint64_t last_id_ = 0;
   std::map<uint64_t, Call> calls_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -295,7 +295,7 @@ void ChangeDriver::Propose(BulkCommand command) {
   proposing_ = true;
   command.set_change_id(change_id_);
   command.set_attempt(record().attempt());
-  context_->propose(command, [this, alive = std::weak_ptr(alive_),
+  context_->propose(command, [this, alive = lifetime_.Observe(),
                               position = position_](const absl::Status& status) {
     // All steps are idempotent, so the phase can start again.
     if (!alive.expired() && !status.ok() && position_ == position) position_.reset();

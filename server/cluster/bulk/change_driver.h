@@ -10,6 +10,7 @@
 #include <string>
 #include <tuple>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/bulk/bulk_machine.h"
 #include "server/cluster/bulk/step_sender.h"
 #include "server/cluster/quotas/quota_role.h"
@@ -103,7 +104,7 @@ class ChangeDriver {
   Timestamp highest_;
   Timestamp prepared_at_;
   std::string problem_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -32,7 +32,7 @@ void StepSender::Send(GroupId group, std::string step, Retry retry, Done done) {
 
 void StepSender::Try(uint64_t id) {
   const Call& call = calls_.at(id);
-  auto received = [this, loop = loop_, alive = std::weak_ptr(alive_),
+  auto received = [this, loop = loop_, alive = lifetime_.Observe(),
                    id](absl::StatusOr<wire::StoreResponse> response) {
     loop->Post([this, alive, id, response = std::move(response)] {
       if (!alive.expired()) OnResponse(id, response);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/output_step.h"
 #include "server/cluster/routing/group_caller.h"
 
@@ -44,7 +45,7 @@ class StepSender {
   GroupCaller* const caller_;
   uint64_t last_id_ = 0;
   std::map<uint64_t, Call> calls_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -70,7 +70,7 @@ void ControllerDesk::ReadConfigs(const wire::StoreRequest& request, const Done& 
     if (!status.ok()) return status;
     return out;
   };
-  auto may_continue = [this, alive = std::weak_ptr<bool>(alive_)] {
+  auto may_continue = [this, alive = lifetime_.Observe()] {
     return !alive.expired() && role_->ready();
   };
   RespondFromRecords({group_->disk(), read, may_continue}, done);

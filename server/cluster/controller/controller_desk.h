@@ -3,6 +3,7 @@
 #pragma once
 
 #include "kvd/internal/v1/store.pb.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/controller/controller_role.h"
 
 namespace kvd::node {
@@ -55,7 +56,7 @@ class ControllerDesk {
 
   ControllerRole* const role_;
   const shard::DataGroup* const group_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -122,9 +122,8 @@ void ControllerRole::AdoptMembers(const wire::ReportRequest::Members& told) {
   }
   if (!lost && members.removed.empty()) return;
   if (!adopting_.insert(members.group).second) return;
-  Propose(command, [this, alive = std::weak_ptr<bool>(alive_), group = members.group](const auto&) {
-    if (!alive.expired()) adopting_.erase(group);
-  });
+  Propose(command,
+          lifetime_.Bind([this, group = members.group](const auto&) { adopting_.erase(group); }));
 }
 
 // False, and nothing is taken in, if it tells only how things differ from what another report said

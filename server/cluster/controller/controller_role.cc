@@ -144,9 +144,9 @@ void ControllerRole::Begin() {
   for (const Command& command : commands) {
     KVD_FAULT_POINT(kOperationBegun);
     ++beginning_;
-    Propose(command, [this, alive = std::weak_ptr<bool>(alive_), term = term_](const auto&) {
-      if (!alive.expired() && term == term_ && beginning_ > 0) --beginning_;
-    });
+    Propose(command, lifetime_.Bind([this, term = term_](const auto&) {
+      if (term == term_ && beginning_ > 0) --beginning_;
+    }));
   }
 }
 
@@ -154,16 +154,15 @@ void ControllerRole::Propose(const Command& command, Done<shardctrler::Result> d
   shard::Command logged;
   logged.kind = shard::CommandKind::kMachine;
   logged.payload = Encode(command);
-  group_->Submit(
-      std::move(logged), [this, alive = std::weak_ptr<bool>(alive_),
-                          done = std::move(done)](absl::StatusOr<shard::CommandResult> result) {
-        // The replica is being removed: its proposals end without it.
-        if (alive.expired())
-          return done(OutcomeUnknownError("the controller's replica was removed from this store"));
-        if (!result.ok()) return done(result.status());
-        done(shardctrler::DecodeResult(result->answer));
-        if (!alive.expired() && leads_) driver_.Look();
-      });
+  group_->Submit(std::move(logged), [this, alive = lifetime_.Observe(), done = std::move(done)](
+                                        absl::StatusOr<shard::CommandResult> result) {
+    // The replica is being removed: its proposals end without it.
+    if (alive.expired())
+      return done(OutcomeUnknownError("the controller's replica was removed from this store"));
+    if (!result.ok()) return done(result.status());
+    done(shardctrler::DecodeResult(result->answer));
+    if (!alive.expired() && leads_) driver_.Look();
+  });
 }
 
 // Whether those whose place it takes are gone, as far as a leader can tell.
@@ -208,7 +207,7 @@ void ControllerRole::Join(const shardctrler::JoiningStore& joining, Done<StoreId
   Command command;
   command.kind = CommandKind::kJoin;
   command.joining = {joining};
-  Propose(command, [this, alive = std::weak_ptr<bool>(alive_), address = joining.address,
+  Propose(command, [this, alive = lifetime_.Observe(), address = joining.address,
                     done = std::move(done)](absl::StatusOr<shardctrler::Result> result) {
     if (alive.expired()) return done(result.status());
     joining_.erase(address);

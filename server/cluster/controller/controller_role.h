@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kvd/internal/v1/store.pb.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/group/data_group.h"
 #include "shardctrler/driver/driver.h"
 #include "shardctrler/scheduler/busy_keyspaces.h"
@@ -191,7 +192,7 @@ class ControllerRole {
   std::set<GroupId> adopting_;
   std::map<StoreId, Heard> heard_;
   std::unique_ptr<OperatorGate> gate_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

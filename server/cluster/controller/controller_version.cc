@@ -48,9 +48,7 @@ void ControllerRole::RaiseVersion() {
     command.stores.push_back(id);
   }
   raising_ = true;
-  Propose(command, [this, alive = std::weak_ptr<bool>(alive_)](const auto&) {
-    if (!alive.expired()) raising_ = false;
-  });
+  Propose(command, lifetime_.Bind([this](const auto&) { raising_ = false; }));
 }
 
 ClusterIdentity ControllerRole::identity() const {

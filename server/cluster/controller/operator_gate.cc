@@ -34,7 +34,7 @@ absl::Status NoLongerLeads() {
 }  // namespace
 
 OperatorGate::~OperatorGate() {
-  alive_.reset();
+  lifetime_.End();
   for (Asked& asked : std::exchange(asked_, {})) asked.done(NoLongerLeads());
 }
 
@@ -66,7 +66,7 @@ void OperatorGate::Tick() {
 
 void OperatorGate::Propose(Asked asked) {
   proposing_ = true;
-  role_->Propose(asked.command, [this, alive = std::weak_ptr<bool>(alive_),
+  role_->Propose(asked.command, [this, alive = lifetime_.Observe(),
                                  done = std::move(asked.done)](const auto& result) {
     if (!alive.expired()) proposing_ = false;
     done(result);

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "shardctrler/scheduler/scheduler.h"
 #include "shardctrler/state/command.h"
@@ -56,7 +57,7 @@ class OperatorGate {
   ControllerRole* const role_;
   std::list<Asked> asked_;
   bool proposing_ = false;  // a command is on its way to the log
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -74,11 +74,10 @@ void JobStager::Stage(const wire::JobStageRequest& request, StoreDone done) {
   OutputPtr output = known;
   output->waiter = std::move(done);
   output->asked = loop_->Now();
-  output->patience = loop_->After(kPatience, [this, alive = std::weak_ptr<bool>(alive_), output] {
-    if (alive.expired()) return;
+  output->patience = loop_->After(kPatience, lifetime_.Bind([this, output] {
     loop_->Post([timer = std::shared_ptr<Timer>(std::move(output->patience))] {});
     Answer(output);
-  });
+  }));
   Go(output);
 }
 
@@ -86,10 +85,9 @@ void JobStager::Go(const OutputPtr& output) {
   if (!output->failed.ok() || (output->read && output->sending == 0)) return Answer(output);
   if (output->reading || output->read || output->sending >= kSendingMax) return;
   output->reading = true;
-  store_->ReadOutput(output->page, [this, alive = std::weak_ptr<bool>(alive_),
-                                    output](absl::StatusOr<OutputPage> page) {
-    if (!alive.expired() && IsWanted(output)) OnPage(output, std::move(page));
-  });
+  store_->ReadOutput(output->page, lifetime_.Bind([this, output](absl::StatusOr<OutputPage> page) {
+    if (IsWanted(output)) OnPage(output, std::move(page));
+  }));
 }
 
 void JobStager::OnPage(const OutputPtr& output, absl::StatusOr<OutputPage> page) {
@@ -121,7 +119,7 @@ void JobStager::Send(const OutputPtr& output, size_t target, std::string rows, i
   request.mutable_output_step()->set_step(shard::Encode(step));
   caller_->ToLeader(
       group, std::move(request), kChunkTimeout,
-      [this, alive = std::weak_ptr<bool>(alive_), output, target, tries,
+      [this, alive = lifetime_.Observe(), output, target, tries,
        rows = std::move(rows)](const absl::StatusOr<wire::StoreResponse>& answer) mutable {
         if (alive.expired() || !IsWanted(output)) return;
         if (!answer.ok() && MayPass(answer.status()) && tries < kTriesMax) {

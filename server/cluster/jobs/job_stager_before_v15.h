@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/output_step.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/routing/group_caller.h"
@@ -60,7 +61,7 @@ class JobStager {
   GroupCaller* const caller_;
   JobStore* const store_;
   std::map<jobs::AttemptId, OutputPtr> outputs_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

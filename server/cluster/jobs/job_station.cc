@@ -81,11 +81,11 @@ void JobStation::Send(const jobs::Poll& poll) {
   wire::StoreRequest request;
   request.mutable_job_poll()->set_poll(Encode(poll));
   caller_->ToLeader(shardctrler::kControllerGroup, std::move(request), kPollTimeout,
-                    [this, alive = std::weak_ptr<bool>(alive_)](const auto& answer) {
-                      if (alive.expired() || !answer.ok()) return;
+                    lifetime_.Bind([this](const auto& answer) {
+                      if (!answer.ok()) return;
                       auto decoded = jobs::DecodePollAnswer(answer->job_poll().answer());
                       if (decoded.ok()) agent_.OnAnswer(*decoded, loop_->Now());
-                    });
+                    }));
 }
 
 void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done) {

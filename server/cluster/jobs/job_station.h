@@ -7,6 +7,7 @@
 #include <string>
 
 #include "mapreduce/coordinator/agent.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/jobs/job_stager_before_v15.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/routing/group_caller.h"
@@ -38,7 +39,7 @@ class JobStation {
   JobStager stager_;
   MonotonicTime awake_until_ = kLongAgo;
   MonotonicTime next_look_ = kLongAgo;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -118,14 +118,13 @@ struct JobsPort::Cutting {
 void JobsPort::Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
                    Done<std::vector<jobs::Slice>> done) {
   CheckReplaced(job, spec,
-                [this, alive = std::weak_ptr<bool>(alive_), spec, at,
-                 done = std::move(done)](const absl::StatusOr<jobs::Nothing>& may) {
-                  if (alive.expired()) return;
+                lifetime_.Bind([this, spec, at,
+                                done = std::move(done)](const absl::StatusOr<jobs::Nothing>& may) {
                   if (!may.ok()) return done(may.status());
                   bool aggregates = spec.aggregator != jobs::Aggregator::kNone &&
                                     spec.map.kind == jobs::CodeKind::kBuiltin;
                   CutInputs(spec, SortedInputs(spec), aggregates, at, done);
-                });
+                }));
 }
 
 void JobsPort::CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs, bool aggregates,
@@ -138,20 +137,17 @@ void JobsPort::CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs
   cutting->done = std::move(done);
   aggregates = aggregates && !spec.standing;
   // First all clocks: what is written from then on is above, wherever shards move.
-  Clocks(cutting->inputs, at,
-         [this, alive = std::weak_ptr<bool>(alive_), cutting, aggregates](const auto& clock) {
-           if (alive.expired()) return;
-           if (!clock.ok()) return cutting->done(clock.status());
-           std::vector<GroupId> groups = GroupsOf(cutting->inputs);
-           cutting->aggregates_in_one_group = aggregates && groups.size() == 1;
-           cutting->waits = groups.size() * cutting->inputs.size();
-           if (cutting->waits == 0)
-             return cutting->done(absl::UnavailableError("there is no group yet"));
-           for (GroupId group : groups) {
-             for (size_t i = 0; i < cutting->inputs.size(); ++i)
-               CutFrom(cutting, group, i, cutting->inputs[i].start);
-           }
-         });
+  Clocks(cutting->inputs, at, lifetime_.Bind([this, cutting, aggregates](const auto& clock) {
+    if (!clock.ok()) return cutting->done(clock.status());
+    std::vector<GroupId> groups = GroupsOf(cutting->inputs);
+    cutting->aggregates_in_one_group = aggregates && groups.size() == 1;
+    cutting->waits = groups.size() * cutting->inputs.size();
+    if (cutting->waits == 0) return cutting->done(absl::UnavailableError("there is no group yet"));
+    for (GroupId group : groups) {
+      for (size_t i = 0; i < cutting->inputs.size(); ++i)
+        CutFrom(cutting, group, i, cutting->inputs[i].start);
+    }
+  }));
 }
 
 void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
@@ -162,9 +158,8 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
   cut->mutable_range()->set_start(from);
   cut->mutable_range()->set_end(cutting->inputs[input].end);
   cut->set_slice_bytes(cutting->slice_bytes);
-  auto taken = [this, alive = std::weak_ptr<bool>(alive_), cutting, group,
-                input](const absl::StatusOr<wire::StoreResponse>& answer) {
-    if (alive.expired()) return;
+  auto taken = lifetime_.Bind([this, cutting, group,
+                               input](const absl::StatusOr<wire::StoreResponse>& answer) {
     if (answer.ok()) {
       cutting->Add(group, answer->job_cut());
       const std::string& next = answer->job_cut().next_key();
@@ -183,7 +178,7 @@ void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, s
     }
     cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), slice_bytes,
                             std::max(SlicesWanted(), cutting->slices_min)));
-  };
+  });
   caller_->ToLeader(group, std::move(request), kJobCallTimeout, std::move(taken));
 }
 

@@ -11,6 +11,7 @@
 
 #include "mapreduce/coordinator/port.h"
 #include "mapreduce/coordinator/state/state.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/output_step.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/output_publisher.h"
@@ -182,7 +183,7 @@ class JobsPort : public jobs::Port {
   FindEndedViews ended_views_;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -26,13 +26,12 @@ void JobsPort::Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange
                        Timestamp since, Timestamp at, Done<std::vector<uint32_t>> done) {
   auto comparing =
       std::make_shared<Comparing>(Comparing{std::move(slices), since, at, std::move(done)});
-  Clocks(ranges, at, [this, alive = std::weak_ptr<bool>(alive_), comparing](const auto& clock) {
-    if (alive.expired()) return;
+  Clocks(ranges, at, lifetime_.Bind([this, comparing](const auto& clock) {
     if (!clock.ok()) return comparing->done(clock.status());
     std::vector<GroupId> groups = GroupsOf(comparing->slices);
     comparing->waits = groups.size();
     for (GroupId group : groups) CompareFrom(comparing, group, "");
-  });
+  }));
 }
 
 void JobsPort::CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
@@ -54,21 +53,20 @@ void JobsPort::CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId 
     range->set_start(std::max(slice.start, from));
     range->set_end(slice.end);
   }
-  auto taken = [this, alive = std::weak_ptr<bool>(alive_), comparing, group,
-                unasked](const absl::StatusOr<wire::StoreResponse>& answer) {
-    if (alive.expired()) return;
-    comparing->failed.Update(answer.status());
-    if (comparing->failed.ok()) {
-      const wire::JobCutResponse& told = answer->job_cut();
-      for (const auto& part : told.slices())
-        comparing->unchanged.push_back({part.range().start(), part.range().end()});
-      const std::string& next = told.next_key().empty() ? unasked : told.next_key();
-      if (!next.empty()) return CompareFrom(comparing, group, next);
-    }
-    if (--comparing->waits > 0) return;
-    if (!comparing->failed.ok()) return comparing->done(comparing->failed);
-    comparing->done(Uncovered(comparing->slices, std::move(comparing->unchanged)));
-  };
+  auto taken = lifetime_.Bind(
+      [this, comparing, group, unasked](const absl::StatusOr<wire::StoreResponse>& answer) {
+        comparing->failed.Update(answer.status());
+        if (comparing->failed.ok()) {
+          const wire::JobCutResponse& told = answer->job_cut();
+          for (const auto& part : told.slices())
+            comparing->unchanged.push_back({part.range().start(), part.range().end()});
+          const std::string& next = told.next_key().empty() ? unasked : told.next_key();
+          if (!next.empty()) return CompareFrom(comparing, group, next);
+        }
+        if (--comparing->waits > 0) return;
+        if (!comparing->failed.ok()) return comparing->done(comparing->failed);
+        comparing->done(Uncovered(comparing->slices, std::move(comparing->unchanged)));
+      });
   caller_->ToLeader(group, std::move(request), std::chrono::seconds(5), std::move(taken));
 }
 

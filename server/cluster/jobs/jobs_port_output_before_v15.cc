@@ -96,9 +96,8 @@ void JobsPort::FindDecision(const std::shared_ptr<Staging>& staging) {
   if (outputs.empty()) return Fail(staging, absl::UnavailableError("there is no group yet"));
   for (const auto& [group, owner] : outputs) {
     StepAll({{group, StepOf(OutputStepKind::kResolve, owner)}},
-            [this, alive = std::weak_ptr<bool>(alive_), staging, finding,
-             group = group](const absl::StatusOr<StepAnswers>& answers) {
-              if (alive.expired()) return;
+            lifetime_.Bind([this, staging, finding,
+                            group = group](const absl::StatusOr<StepAnswers>& answers) {
               if (answers.ok() && answers->contains(group))
                 finding->at = std::max(finding->at, answers->at(group).prepared);
               // It is not committed there.
@@ -110,7 +109,7 @@ void JobsPort::FindDecision(const std::shared_ptr<Staging>& staging) {
               jobs::Staged staged;
               staged.at = finding->at;
               std::exchange(staging->done, nullptr)(std::move(staged));
-            });
+            }));
   }
 }
 
@@ -144,16 +143,15 @@ void JobsPort::Open(const std::shared_ptr<Staging>& staging) {
     return Fail(staging, absl::UnavailableError("shards of the output's prefix are moving"));
   std::map<GroupId, OutputStep> steps = OpenSteps(*staging);
   staging->round = round_;
-  StepAll(std::move(steps), [this, alive = std::weak_ptr<bool>(alive_), staging,
-                             descriptors = OpenDescriptorSteps(*staging)](
-                                const absl::StatusOr<StepAnswers>& answers) {
-    if (alive.expired()) return;
-    absl::Status opened = answers.ok() ? OnOpen(staging, *answers) : answers.status();
-    if (opened.ok()) return OpenDescriptors(staging, descriptors);
-    // An earlier round may have locked the descriptors.
-    StepAll(descriptors, [](const absl::StatusOr<StepAnswers>&) {});
-    Fail(staging, opened);
-  });
+  StepAll(std::move(steps),
+          lifetime_.Bind([this, staging, descriptors = OpenDescriptorSteps(*staging)](
+                             const absl::StatusOr<StepAnswers>& answers) {
+            absl::Status opened = answers.ok() ? OnOpen(staging, *answers) : answers.status();
+            if (opened.ok()) return OpenDescriptors(staging, descriptors);
+            // An earlier round may have locked the descriptors.
+            StepAll(descriptors, [](const absl::StatusOr<StepAnswers>&) {});
+            Fail(staging, opened);
+          }));
 }
 
 absl::StatusOr<JobsPort::StepAnswers> JobsPort::TargetsOf(const StepAnswers& opened,
@@ -215,7 +213,7 @@ void JobsPort::StageOne(const std::shared_ptr<Staging>& staging, size_t winner) 
     }
   }
   caller_->ToStore(staging->winners[winner].store, std::move(request), kStageTimeout,
-                   [this, alive = std::weak_ptr<bool>(alive_), staging, winner,
+                   [this, alive = lifetime_.Observe(), staging, winner,
                     round = staging->round](const absl::StatusOr<wire::StoreResponse>& answer) {
                      // Of an earlier round nothing counts any more.
                      if (alive.expired() || !staging->done || staging->round != round) return;
@@ -250,19 +248,17 @@ void JobsPort::Unlock(const std::shared_ptr<Staging>& staging, const absl::Statu
   std::map<GroupId, OutputStep> steps = OpenSteps(*staging);
   StepAll(OpenDescriptorSteps(*staging), [](const absl::StatusOr<StepAnswers>&) {});
   StepAll(std::move(steps),
-          [this, alive = std::weak_ptr<bool>(alive_), staging, status](const auto&) {
-            if (!alive.expired()) Fail(staging, status);
-          });
+          lifetime_.Bind([this, staging, status](const auto&) { Fail(staging, status); }));
 }
 
 // Clients may have written there while the job ran.
 void JobsPort::CheckAndPrepare(const std::shared_ptr<Staging>& staging) {
   CheckReplaced(staging->job, staging->spec,
-                [this, alive = std::weak_ptr<bool>(alive_), staging,
-                 round = staging->round](const absl::StatusOr<jobs::Nothing>& may) {
-                  if (alive.expired() || !staging->done || staging->round != round) return;
+                lifetime_.Bind([this, staging,
+                                round = staging->round](const absl::StatusOr<jobs::Nothing>& may) {
+                  if (!staging->done || staging->round != round) return;
                   may.ok() ? PrepareDescriptors(staging) : Fail(staging, may.status());
-                });
+                }));
 }
 
 void JobsPort::Prepare(const std::shared_ptr<Staging>& staging) {
@@ -271,16 +267,17 @@ void JobsPort::Prepare(const std::shared_ptr<Staging>& staging) {
     steps[group] = StepOf(OutputStepKind::kPrepare, staging->job);
     steps[group].token = answer.token;
   }
-  StepAll(std::move(steps), [this, alive = std::weak_ptr<bool>(alive_),
-                             staging](const absl::StatusOr<StepAnswers>& answers) {
-    if (alive.expired() || !staging->done) return;
-    if (absl::IsNotFound(answers.status())) return Open(staging);
-    if (!answers.ok()) return Unlock(staging, answers.status());
-    jobs::Staged staged;
-    staged.at = staging->descriptors_prepared;
-    for (const auto& [group, answer] : *answers) staged.at = std::max(staged.at, answer.prepared);
-    std::exchange(staging->done, nullptr)(std::move(staged));
-  });
+  StepAll(std::move(steps),
+          lifetime_.Bind([this, staging](const absl::StatusOr<StepAnswers>& answers) {
+            if (!staging->done) return;
+            if (absl::IsNotFound(answers.status())) return Open(staging);
+            if (!answers.ok()) return Unlock(staging, answers.status());
+            jobs::Staged staged;
+            staged.at = staging->descriptors_prepared;
+            for (const auto& [group, answer] : *answers)
+              staged.at = std::max(staged.at, answer.prepared);
+            std::exchange(staging->done, nullptr)(std::move(staged));
+          }));
 }
 
 void JobsPort::PublishBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
@@ -329,15 +326,14 @@ void JobsPort::PublishRange(const jobs::JobKey& owner, const KeyRange& range, Ti
 void JobsPort::Resolve(GroupId group, const OutputStep& step,
                        std::function<void(const absl::Status&)> done) {
   jobs::JobKey job{jobs::JobId(step.owner.job), step.owner.submitted};
-  StepAll({{group, step}}, [this, alive = std::weak_ptr<bool>(alive_), group, job,
-                            done = std::move(done)](const absl::StatusOr<StepAnswers>& answers) {
-    if (alive.expired()) return;
+  StepAll({{group, step}}, lifetime_.Bind([this, group, job, done = std::move(done)](
+                                              const absl::StatusOr<StepAnswers>& answers) {
     // One that the controller has retired does not answer: nothing is left there.
     if (!answers.ok()) return done(answers.status());
     auto answer = answers->find(group);
     if (answer == answers->end() || answer->second.done) return done(absl::OkStatus());
     Resolve(group, StepOf(OutputStepKind::kResolve, job), done);
-  });
+  }));
 }
 
 void JobsPort::SweepBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec,
@@ -350,15 +346,14 @@ void JobsPort::SweepBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec
       descriptors[group] = StepOf(OutputStepKind::kDiscard, DescriptorOwner(job));
   }
   // The descriptors are unlocked even if a group of the rows can't be reached.
-  StepAll(std::move(rows), [this, alive = std::weak_ptr<bool>(alive_), descriptors,
-                            done = std::move(done)](const absl::StatusOr<StepAnswers>& first) {
-    if (alive.expired()) return;
+  StepAll(std::move(rows), lifetime_.Bind([this, descriptors, done = std::move(done)](
+                                              const absl::StatusOr<StepAnswers>& first) {
     StepAll(descriptors,
             [status = first.status(), done](const absl::StatusOr<StepAnswers>& second) {
               if (status.ok() && second.ok()) return done(jobs::Nothing());
               done(status.ok() ? second.status() : status);
             });
-  });
+  }));
 }
 
 namespace {
@@ -389,12 +384,12 @@ std::string StagedDescriptors(const TableCatalog& descriptors,
 template <class T>
 JobsPort::Done<T> JobsPort::InRound(const std::shared_ptr<Staging>& staging,
                                     std::function<void(const T&)> next) {
-  return [this, alive = std::weak_ptr<bool>(alive_), staging, round = staging->round,
-          next = std::move(next)](const absl::StatusOr<T>& result) {
-    if (alive.expired() || !staging->done || staging->round != round) return;
+  return lifetime_.Bind([this, staging, round = staging->round,
+                         next = std::move(next)](const absl::StatusOr<T>& result) {
+    if (!staging->done || staging->round != round) return;
     if (absl::IsNotFound(result.status())) return Open(staging);
     result.ok() ? next(*result) : Unlock(staging, result.status());
-  };
+  });
 }
 
 std::map<GroupId, OutputStep> JobsPort::OpenDescriptorSteps(const Staging& staging) const {

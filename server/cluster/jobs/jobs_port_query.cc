@@ -60,11 +60,9 @@ void JobsPort::PlanQuery(const jobs::JobKey& job, const jobs::JobSpec& spec, Tim
     status.ok() ? done(result.Plan()) : done(status);
   };
   CheckReplaced(job, spec,
-                [this, alive = std::weak_ptr<bool>(alive_),
-                 planning](const absl::StatusOr<jobs::Nothing>& may) {
-                  if (alive.expired()) return;
+                lifetime_.Bind([this, planning](const absl::StatusOr<jobs::Nothing>& may) {
                   may.ok() ? BindQuery(planning) : planning->done(may.status(), *planning);
-                });
+                }));
 }
 
 void JobsPort::Explain(const jobs::JobSpec& spec, Timestamp at,
@@ -85,13 +83,11 @@ void JobsPort::Explain(const jobs::JobSpec& spec, Timestamp at,
     planning->spec.tables = *std::move(tables);
     BindQuery(planning);
   };
-  Now(spec, [this, alive = std::weak_ptr<bool>(alive_), planning, at,
-             resolved](const absl::StatusOr<Timestamp>& now) {
-    if (alive.expired()) return;
+  Now(spec, lifetime_.Bind([this, planning, at, resolved](const absl::StatusOr<Timestamp>& now) {
     if (!now.ok()) return planning->done(now.status(), *planning);
     planning->options = {.at = std::max(*now, at), .explains = true};
     ResolveTables(planning->spec, planning->options.at, resolved);
-  });
+  }));
 }
 
 void JobsPort::CheckAbsent(const std::string& prefix, Done<jobs::Nothing> done) {
@@ -170,13 +166,11 @@ void JobsPort::CutScans(const std::shared_ptr<Planning>& planning) {
 
 void JobsPort::Compile(const std::shared_ptr<Planning>& planning,
                        std::function<absl::Status()> step, std::function<void()> next) {
-  auto ended = [alive = std::weak_ptr<bool>(alive_), planning,
-                next = std::move(next)](const absl::Status& status) {
-    if (alive.expired()) return;
+  auto ended = lifetime_.Bind([planning, next = std::move(next)](const absl::Status& status) {
     if (status.ok()) return next();
     // The compiler is deterministic, so the coordinator must not retry.
     planning->done(absl::InvalidArgumentError(status.message()), *planning);
-  };
+  });
   if (store_ == nullptr) return loop_->Post([step = std::move(step), ended] { ended(step()); });
   store_->Compile(std::move(step),
                   [ended](const absl::StatusOr<jobs::Nothing>& result) { ended(result.status()); });

@@ -146,18 +146,17 @@ void JobsPort::LookFrom(const std::shared_ptr<Looking>& looking, GroupId group,
   cut->mutable_range()->set_start(from);
   cut->mutable_range()->set_end(PrefixEnd(looking->prefix));
   cut->set_find_client_keys(true);
-  caller_->ToLeader(group, std::move(request), kLookTimeout,
-                    [this, alive = std::weak_ptr<bool>(alive_), looking,
-                     group](const absl::StatusOr<wire::StoreResponse>& answer) {
-                      if (alive.expired()) return;
-                      looking->failed.Update(answer.status());
-                      if (answer.ok()) {
-                        looking->Add(answer->job_cut());
-                        const std::string& next = answer->job_cut().next_key();
-                        if (!next.empty()) return LookFrom(looking, group, next);
-                      }
-                      if (--looking->waits == 0) looking->End();
-                    });
+  caller_->ToLeader(
+      group, std::move(request), kLookTimeout,
+      lifetime_.Bind([this, looking, group](const absl::StatusOr<wire::StoreResponse>& answer) {
+        looking->failed.Update(answer.status());
+        if (answer.ok()) {
+          looking->Add(answer->job_cut());
+          const std::string& next = answer->job_cut().next_key();
+          if (!next.empty()) return LookFrom(looking, group, next);
+        }
+        if (--looking->waits == 0) looking->End();
+      }));
 }
 
 }  // namespace kvd::node

@@ -24,16 +24,10 @@ bool JobsPort::HasPublished(const jobs::JobKey& job) const {
 }
 
 void JobsPort::ReadParts(TableRead read, Done<std::vector<TablePart>> done) {
-  std::weak_ptr<bool> alive = alive_;
-  ReadTableParts(
-      loop_,
-      [this, alive](RequestItem item, std::function<void(ResponseItem)> respond) {
-        if (!alive.expired()) execute_(std::move(item), std::move(respond));
-      },
-      std::move(read),
-      [alive, done = std::move(done)](absl::StatusOr<std::vector<TablePart>> parts) {
-        if (!alive.expired()) done(std::move(parts));
-      });
+  auto execute = [this](RequestItem item, std::function<void(ResponseItem)> respond) {
+    execute_(std::move(item), std::move(respond));
+  };
+  ReadTableParts(loop_, lifetime_.Bind(execute), std::move(read), lifetime_.Bind(std::move(done)));
 }
 
 void JobsPort::ResolveTables(const jobs::JobSpec& spec, Timestamp at,
@@ -53,10 +47,9 @@ void JobsPort::ResolveTables(const jobs::JobSpec& spec, Timestamp at,
     read->markers = jobs::CollectionKeysOf(query);
     return absl::OkStatus();
   };
-  auto parsed = [this, alive = std::weak_ptr<bool>(alive_), read,
-                 choose](const absl::Status& status) {
-    if (!alive.expired()) status.ok() ? ReadParts(*read, choose) : choose(status);
-  };
+  auto parsed = lifetime_.Bind([this, read, choose](const absl::Status& status) {
+    status.ok() ? ReadParts(*read, choose) : choose(status);
+  });
   if (store_ == nullptr) return parsed(parse());
   store_->Compile(
       parse, [parsed](const absl::StatusOr<jobs::Nothing>& result) { parsed(result.status()); });

@@ -47,11 +47,10 @@ void JobsRole::Tick() {
 
 void JobsRole::TickSoon() {
   if (std::exchange(ticks_, true)) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  loop_->Post(lifetime_.Bind([this] {
     ticks_ = false;
     Tick();
-  });
+  }));
 }
 
 // Idle stores do not poll. The coordinator wakes them when a stage starts, and once a second while
@@ -91,17 +90,16 @@ void JobsRole::Propose(const jobs::Command& command,
     if (port_.IsBulkChange(job, *entry->spec))
       logged.payload = publisher_->WithCommit(job, command.at, std::move(logged.payload));
   }
-  auto answered = [this, alive = std::weak_ptr<bool>(alive_),
-                   done = std::move(done)](const absl::StatusOr<shard::CommandResult>& result) {
-    if (alive.expired()) return;
-    result.ok() ? done(jobs::DecodeResult(result->answer)) : done(result.status());
-    TickSoon();
-  };
+  auto answered = lifetime_.Bind(
+      [this, done = std::move(done)](const absl::StatusOr<shard::CommandResult>& result) {
+        result.ok() ? done(jobs::DecodeResult(result->answer)) : done(result.status());
+        TickSoon();
+      });
   // Never before this has returned.
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_), logged = std::move(logged),
-               answered = std::move(answered)]() mutable {
-    if (!alive.expired()) group_->Submit(std::move(logged), std::move(answered));
-  });
+  loop_->Post(
+      lifetime_.Bind([this, logged = std::move(logged), answered = std::move(answered)]() mutable {
+        group_->Submit(std::move(logged), std::move(answered));
+      }));
 }
 
 void JobsRole::Want(Timestamp safe_point) {

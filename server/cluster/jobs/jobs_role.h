@@ -10,6 +10,7 @@
 
 #include "mapreduce/coordinator/coordinator.h"
 #include "mapreduce/coordinator/state/machine.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/jobs/jobs_port.h"
 #include "server/group/data_group.h"
 
@@ -95,7 +96,7 @@ class JobsRole {
   // Stages that stores were told of, and when all were told last that there is something to do.
   std::map<jobs::JobId, jobs::TaskRange> told_;
   MonotonicTime woken_at_ = kLongAgo;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

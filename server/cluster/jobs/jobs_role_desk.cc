@@ -134,7 +134,7 @@ void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
 void JobsRole::GetWhenOver(const v1::GetJobRequest& request, Duration wait, const StoreDone& done) {
   if (wait == Duration::zero() || !IsOpenJob(state(), request.job_id())) return Get(request, done);
   wait = std::min(wait, kJobWaitMax);
-  auto expired = [this, alive = std::weak_ptr<bool>(alive_)] {
+  auto expired = [this, alive = lifetime_.Observe()] {
     // A timer cannot be destroyed in its own callback.
     loop_->Post([this, alive] {
       if (!alive.expired()) RespondToWaiters();
@@ -241,9 +241,7 @@ void JobsRole::ReadInlineResult(jobs::JobId id, const StoreDone& done) {
     response.mutable_job_output()->set_result(*std::move(rows));
     return response;
   };
-  auto may_continue = [this, alive = std::weak_ptr<bool>(alive_)] {
-    return !alive.expired() && ready();
-  };
+  auto may_continue = [this, alive = lifetime_.Observe()] { return !alive.expired() && ready(); };
   RespondFromRecords({group_->disk(), read, may_continue}, done);
 }
 

@@ -111,13 +111,12 @@ void OutputChange::StartRound(const BulkRecord& record) {
   stager_.reset();
   if (round_ > kOutputRoundsMax)
     return Finish(absl::UnavailableError("shards of the output's prefix are moving"));
-  output_.plan([this, alive = std::weak_ptr(alive_),
-                record](const absl::StatusOr<DescriptorRows>& descriptors) {
-    if (alive.expired() || finished() || round_ != record.round()) return;
+  output_.plan(lifetime_.Bind([this, record](const absl::StatusOr<DescriptorRows>& descriptors) {
+    if (finished() || round_ != record.round()) return;
     if (!descriptors.ok()) return Finish(descriptors.status());
     stager_ = std::make_unique<OutputStager>(context_->stager, record, output_, *descriptors,
                                              std::bind_front(&OutputChange::OnStaged, this));
-  });
+  }));
 }
 
 void OutputChange::OnStaged(const absl::StatusOr<OutputStager::Result>& staged) {
@@ -141,14 +140,12 @@ void OutputChange::OnStaged(const absl::StatusOr<OutputStager::Result>& staged) 
 
 void OutputChange::Propose(BulkCommand command) {
   if (const BulkRecord* change = record()) command.set_change_id(change->change_id());
-  context_->bulk->Propose(command,
-                          [this, alive = std::weak_ptr(alive_)](const absl::Status& status) {
-                            if (alive.expired() || finished()) return;
-                            if (!status.ok()) return Finish(status);
-                            recorded_ = true;
-                            if (const BulkRecord* change = record())
-                              context_->bulk->Advance(change->change_id());
-                          });
+  context_->bulk->Propose(command, lifetime_.Bind([this](const absl::Status& status) {
+    if (finished()) return;
+    if (!status.ok()) return Finish(status);
+    recorded_ = true;
+    if (const BulkRecord* change = record()) context_->bulk->Advance(change->change_id());
+  }));
 }
 
 void OutputChange::Finish(absl::StatusOr<jobs::Staged> result) {

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/output/output_stager.h"
 
@@ -51,7 +52,7 @@ class OutputChange {
   uint64_t round_ = 0;
   MonotonicTime last_progress_ = context_->stager.loop->Now();
   std::unique_ptr<OutputStager> stager_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -30,11 +30,10 @@ void OutputRole::Tick() {
 
 void OutputRole::TickSoon() {
   if (changes_.empty() || std::exchange(tick_posted_, true)) return;
-  context_.stager.loop->Post([this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  context_.stager.loop->Post(lifetime_.Bind([this] {
     tick_posted_ = false;
     Tick();
-  });
+  }));
 }
 
 const BulkRecord* OutputRole::Find(const jobs::JobKey& job) const {

@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/output/output_change.h"
 
 namespace kvd::node {
@@ -45,7 +46,7 @@ class OutputRole : public OutputPublisher {
   uint64_t last_request_id_ = 0;
   bool tick_posted_ = false;
   std::list<OutputChange> changes_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -42,9 +42,8 @@ OutputStager::OutputStager(const Sources& sources, const BulkRecord& record,
                PageBudgetOf(sources.store), std::bind_front(&OutputStager::OnPage, this)) {
   report_.set_attempt(record.attempt());
   absl::Status staged = StageDescriptors(descriptors);
-  sources_.loop->Post([this, alive = std::weak_ptr(alive_), staged] {
-    if (!alive.expired()) staged.ok() ? Continue() : Finish(staged);
-  });
+  sources_.loop->Post(
+      lifetime_.Bind([this, staged] { staged.ok() ? Continue() : Finish(staged); }));
 }
 
 absl::Status OutputStager::StageDescriptors(const DescriptorRows& descriptors) {
@@ -85,9 +84,8 @@ void OutputStager::Continue() {
   for (OutputMerger::Page& page : std::exchange(arrived_, {})) state_->merger.Add(std::move(page));
   merging_ = true;
   auto merge = [state = state_] { return MergeStep(state->merger, state->plan, &state->progress); };
-  auto merged = [this, alive = std::weak_ptr(alive_)](const absl::StatusOr<jobs::Nothing>& result) {
-    if (!alive.expired()) OnMerged(result.status());
-  };
+  auto merged = lifetime_.Bind(
+      [this](const absl::StatusOr<jobs::Nothing>& result) { OnMerged(result.status()); });
   if (sources_.store != nullptr) return sources_.store->Compile(merge, merged);
   sources_.loop->Post([merge, merged] {
     absl::Status status = merge();

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/bulk/stage_plan.h"
 #include "server/cluster/bulk/step_sender.h"
 #include "server/cluster/jobs/job_store.h"
@@ -67,7 +68,7 @@ class OutputStager {
   internal::v1::BulkStagingReport report_;
   StepSender sender_;
   PageFetcher fetcher_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -60,7 +60,7 @@ void PageFetcher::Send(uint32_t index, bool urgent) {
   request.set_output_page(page.SerializeAsString());
   ++in_flight_;
   caller_->ToStore(file.source.store, std::move(request), kPageTimeout,
-                   [this, alive = std::weak_ptr(alive_), index](const auto& response) {
+                   [this, alive = lifetime_.Observe(), index](const auto& response) {
                      if (alive.expired()) return;
                      if (response.ok()) return OnResponse(index, response);
                      // An error can be reported before ToStore has returned.

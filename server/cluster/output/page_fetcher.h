@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "mapreduce/coordinator/port.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/output/output_merger.h"
 #include "server/cluster/routing/group_caller.h"
 
@@ -50,7 +51,7 @@ class PageFetcher {
   std::deque<uint32_t> queued_;
   size_t in_flight_ = 0;
   size_t active_ = 0;  // files that are active and not done
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

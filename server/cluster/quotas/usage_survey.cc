@@ -31,9 +31,9 @@ void UsageSurvey::Ask(GroupId group) {
   wire::StoreRequest request;
   request.set_usage(calls_.at(group).request.SerializeAsString());
   caller_->ToLeader(group, std::move(request), milliseconds(1'000),
-                    [this, alive = std::weak_ptr(alive_), group](const auto& response) {
-                      if (!alive.expired() && calls_.contains(group)) OnResponse(group, response);
-                    });
+                    lifetime_.Bind([this, group](const auto& response) {
+                      if (calls_.contains(group)) OnResponse(group, response);
+                    }));
 }
 
 void UsageSurvey::OnResponse(GroupId group, const absl::StatusOr<wire::StoreResponse>& response) {
@@ -64,9 +64,7 @@ void UsageSurvey::OnResponse(GroupId group, const absl::StatusOr<wire::StoreResp
 
 void UsageSurvey::Finish(const absl::StatusOr<Result>& result) {
   calls_.clear();
-  loop_->Post([alive = std::weak_ptr(alive_), done = std::move(done_), result] {
-    if (!alive.expired()) done(result);
-  });
+  loop_->Post(lifetime_.Bind([done = std::move(done_), result] { done(result); }));
 }
 
 }  // namespace kvd::node

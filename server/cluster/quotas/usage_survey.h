@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/quotas/usage_messages.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/group/usage/effect_scan.h"
@@ -48,7 +49,7 @@ class UsageSurvey {
   Done done_;
   Result result_;
   std::map<GroupId, Call> calls_;  // unfinished
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -164,13 +164,11 @@ void Groups::Create(GroupId id, ReplicaId replica, const raft::Configuration& vo
   log.group = id;
   log.replica = replica;
   log.start.configuration = voters;
-  environment_.host->CreateGroup(
-      id, replica, voters,
-      [this, alive = std::weak_ptr<bool>(alive_), log, done = std::move(done)]() mutable {
-        if (alive.expired()) return;
-        KVD_FAULT_POINT(kReplicaCreated);
-        Begin(std::move(log), std::move(done));
-      });
+  environment_.host->CreateGroup(id, replica, voters,
+                                 lifetime_.Bind([this, log, done = std::move(done)]() mutable {
+                                   KVD_FAULT_POINT(kReplicaCreated);
+                                   Begin(std::move(log), std::move(done));
+                                 }));
 }
 
 void Groups::Begin(raft::GroupLog log, Done done) {
@@ -185,9 +183,8 @@ void Groups::Begin(raft::GroupLog log, Done done) {
     return false;
   };
   LoopWorker(environment_.loop, options_.snapshot_installer)
-      .Run(std::move(open), [this, alive = std::weak_ptr<bool>(alive_), opened,
-                             log = std::move(log), done = std::move(done)]() mutable {
-        if (alive.expired()) return;
+      .Run(std::move(open), lifetime_.Bind([this, opened, log = std::move(log),
+                                            done = std::move(done)]() mutable {
         // Unless it was removed meanwhile, and perhaps another one is on its way.
         auto creating = creating_.find(log.group);
         if (creating == creating_.end() || creating->second != log.replica)
@@ -198,7 +195,7 @@ void Groups::Begin(raft::GroupLog log, Done done) {
         // Nobody else may ever read there: with no word of it, no replica could come here again.
         if (absl::IsDataLoss(started)) environment_.rebuilder->Report(started);
         done(started);
-      });
+      }));
 }
 
 void Groups::Erase(GroupId id, Task then) {
@@ -209,10 +206,7 @@ void Groups::Erase(GroupId id, Task then) {
   };
   // The state of a later replica is created by the same worker, and so after the erasure.
   LoopWorker(environment_.loop, options_.snapshot_installer)
-      .Run(std::move(erase),
-           [alive = std::weak_ptr<bool>(alive_), then = std::move(then)]() mutable {
-             if (!alive.expired()) then();
-           });
+      .Run(std::move(erase), lifetime_.Bind([then = std::move(then)]() mutable { then(); }));
 }
 
 void Groups::Retire(GroupId id) {
@@ -234,9 +228,7 @@ void Groups::SaveAside(Done done) {
     return false;
   };
   LoopWorker(environment_.loop, options_.snapshot_installer)
-      .Run(std::move(keep), [alive = std::weak_ptr<bool>(alive_), kept, done = std::move(done)] {
-        if (!alive.expired()) done(*kept);
-      });
+      .Run(std::move(keep), lifetime_.Bind([kept, done = std::move(done)] { done(*kept); }));
 }
 
 // On disk first: a replica that comes in its place would not be started next time.
@@ -285,16 +277,14 @@ void Groups::Remove(GroupId id, ReplicaId replica, Done done) {
   creating_.erase(id);
   bool had_keyspace = here && Find(id)->group->meta().etcd.spec.deleted;
   Retire(id);
-  environment_.host->RemoveGroup(
-      id, replica,
-      [this, id, had_keyspace, alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
-        if (alive.expired()) return;
-        KVD_FAULT_POINT(kBeforeErase);
-        Erase(id, [this, id, had_keyspace, done] {
-          if (had_keyspace && on_keyspace_erased) on_keyspace_erased(id);
-          done(absl::OkStatus());
-        });
-      });
+  environment_.host->RemoveGroup(id, replica,
+                                 lifetime_.Bind([this, id, had_keyspace, done = std::move(done)] {
+                                   KVD_FAULT_POINT(kBeforeErase);
+                                   Erase(id, [this, id, had_keyspace, done] {
+                                     if (had_keyspace && on_keyspace_erased) on_keyspace_erased(id);
+                                     done(absl::OkStatus());
+                                   });
+                                 }));
   if (LocalGroup* local = Find(id)) {
     // What waits for it to lead is told.
     local->group->OnRoleChange(false, Term());

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "mapreduce/coordinator/state/machine.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/replicas/replica_change.h"
 #include "server/group/data_group.h"
 #include "server/storage/records/machine_set.h"
@@ -146,7 +147,7 @@ class Groups {
   std::map<GroupId, ReplicaId> creating_;
   SetAsideReplicas aside_;
   std::set<GroupId> leaving_aside_;  // their removal from the file is in progress
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -135,13 +135,12 @@ void Importer::Fetch(const Key& key, const shard::ShardDescriptor& shard) {
   fetch->set_bytes_max(static_cast<uint32_t>(import.chunks * options_.chunk_bytes));
   import.fetched_at = loop_->Now();
   caller_->ToLeader(shard.peer, std::move(request), options_.call_timeout,
-                    [this, alive = std::weak_ptr<bool>(alive_), key, operation = import.operation,
-                     after = shard.copied, from = shard.next_key](auto answer) {
-                      if (alive.expired()) return;
+                    lifetime_.Bind([this, key, operation = import.operation, after = shard.copied,
+                                    from = shard.next_key](auto answer) {
                       auto it = imports_.find(key);
                       if (it == imports_.end() || it->second.operation != operation) return;
                       OnRows(key, after, from, std::move(answer));
-                    });
+                    }));
 }
 
 // The time from `since` until the allowed rate has paid for the bytes.
@@ -189,11 +188,10 @@ void Importer::OnRows(const Key& key, Timestamp after, const std::string& from,
   uint64_t bytes = step.rows.size();
   Duration pause = PauseFor(bytes, import.fetched_at, !after);
   shard::DataGroup* group = import.group;
-  group->Submit(std::move(command),
-                [this, alive = std::weak_ptr<bool>(alive_), key, operation = import.operation,
-                 bytes, pause](const auto& result) {
-                  if (!alive.expired()) OnApplied(key, operation, bytes, pause, result.status());
-                });
+  group->Submit(std::move(command), lifetime_.Bind([this, key, operation = import.operation, bytes,
+                                                    pause](const auto& result) {
+    OnApplied(key, operation, bytes, pause, result.status());
+  }));
 }
 
 void Importer::OnApplied(const Key& key, OperationId operation, uint64_t bytes, Duration pause,

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/group/data_group.h"
 
@@ -91,7 +92,7 @@ class Importer {
   uint64_t bytes_ = 0;
   std::map<Key, Import> imports_;
   MonotonicTime paid_until_ = kLongAgo;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

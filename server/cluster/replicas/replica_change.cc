@@ -128,22 +128,20 @@ void ReplicaChange::Fence(OperationId upto) {
   shard::Command command;
   command.kind = shard::CommandKind::kFence;
   command.operation = upto;
-  group_->Submit(std::move(command), [this, alive = std::weak_ptr<bool>(alive_)](const auto&) {
-    if (alive.expired()) return;
+  group_->Submit(std::move(command), lifetime_.Bind([this](const auto&) {
     KVD_FAULT_POINT(kChangeFenced);
     submitted_ = false;
-  });
+  }));
 }
 
 void ReplicaChange::Submit(const raft::MembershipChange& change) {
   submitted_ = true;
   progress_ = "a membership change is being committed";
   host_->ChangeMembership(group_->group(), change,
-                          [this, alive = std::weak_ptr<bool>(alive_)](const absl::Status& status) {
-                            if (alive.expired()) return;
+                          lifetime_.Bind([this](const absl::Status& status) {
                             submitted_ = false;
                             if (!status.ok()) progress_ = std::string(status.message());
-                          });
+                          }));
 }
 
 }  // namespace kvd::node

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/group/data_group.h"
 
 namespace kvd::node {
@@ -53,7 +54,7 @@ class ReplicaChange {
   bool over_ = false;       // Look has the result
   std::string progress_;
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -67,9 +67,7 @@ void RestoreDriver::Tick() {
   if (!loads()) return record_.steps().empty() ? Finish() : RunStep();
   calling_ = true;
   AskBulk(context_.caller, NextBulkRequest(),
-          [this, alive = std::weak_ptr(alive_)](const auto& response) {
-            if (!alive.expired()) OnChange(response);
-          });
+          lifetime_.Bind([this](const auto& response) { OnChange(response); }));
 }
 
 internal::v1::BulkRequest RestoreDriver::NextBulkRequest() const {
@@ -132,9 +130,8 @@ void RestoreDriver::RunStep() {
   context_.caller->ToLeader(
       shardctrler::kControllerGroup,
       RequestOfStep(record_.steps(0), record_.id() + static_cast<uint64_t>(record_.steps_size())),
-      std::chrono::seconds(10), [this, alive = std::weak_ptr(alive_)](const auto& response) {
-        if (!alive.expired()) OnStep(response.status());
-      });
+      std::chrono::seconds(10),
+      lifetime_.Bind([this](const auto& response) { OnStep(response.status()); }));
 }
 
 void RestoreDriver::OnStep(const absl::Status& status) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/bulk/ask_bulk.h"
 #include "server/cluster/restore/part_loader.h"
 
@@ -47,7 +48,7 @@ class RestoreDriver {
   MonotonicTime hold_due_ = context_.loop->Now();
   BackupTaskCall hold_call_;
   internal::v1::BackupTask::Delete holds_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -16,10 +16,9 @@ constexpr int kCallTicksMin = 6;
 }  // namespace
 
 StoreDone GroupCaller::Guard(StoreDone done) const {
-  return [alive = std::weak_ptr<bool>(alive_),
-          done = std::move(done)](absl::StatusOr<wire::StoreResponse> answer) {
-    if (!alive.expired()) done(std::move(answer));
-  };
+  return lifetime_.Bind([done = std::move(done)](absl::StatusOr<wire::StoreResponse> answer) {
+    done(std::move(answer));
+  });
 }
 
 void GroupCaller::ToAddress(const std::string& address, wire::StoreRequest request,
@@ -38,10 +37,10 @@ void GroupCaller::ToStore(StoreId store, wire::StoreRequest request, Duration ti
   if (who_) who_(request.mutable_who());
   StoreDone guarded = Guard(std::move(done));
   if (store == self_) {
-    loop_->Post([this, alive = std::weak_ptr<bool>(alive_), request = std::move(request),
-                 guarded = std::move(guarded)]() mutable {
-      if (!alive.expired()) here_(std::move(request), std::move(guarded));
-    });
+    loop_->Post(lifetime_.Bind(
+        [this, request = std::move(request), guarded = std::move(guarded)]() mutable {
+          here_(std::move(request), std::move(guarded));
+        }));
     return;
   }
   std::string address = routing_->AddressOf(store);
@@ -106,7 +105,7 @@ StoreId GroupCaller::BelievedLeader(GroupId group) const {
 
 StoreDone GroupCaller::UntilDeposed(const Search& search, StoreId store, StoreDone done) {
   if (search.once || store == self_ || search.timeout <= kCallTick * kCallTicksMin ||
-      alive_ == nullptr)
+      lifetime_.ended())
     return done;
   auto call = std::make_shared<Call>(
       Call{search.group, store, BelievedLeader(search.group), std::move(done)});

@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/types/error.h"
 #include "server/cluster/routing/routing.h"
@@ -48,7 +49,7 @@ class GroupCaller {
   void set_who(std::function<void(wire::Who*)> who) { who_ = std::move(who); }
   // Nobody is called back any more.
   void Close() {
-    alive_.reset();
+    lifetime_.End();
     timer_.reset();
   }
 
@@ -93,7 +94,7 @@ class GroupCaller {
   std::function<void(wire::Who*)> who_;
   std::vector<std::weak_ptr<Call>> calls_;
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

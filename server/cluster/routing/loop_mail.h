@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 
 namespace kvd::node {
@@ -18,9 +19,7 @@ class LoopMail {
   void Send(Task task) {
     tasks_.push_back(std::move(task));
     if (tasks_.size() > 1) return;
-    from_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) Leave();
-    });
+    from_->Post(lifetime_.Bind([this] { Leave(); }));
   }
 
  private:
@@ -33,7 +32,7 @@ class LoopMail {
   Loop* const from_;
   Loop* const to_;
   std::vector<Task> tasks_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -84,7 +84,7 @@ void Inheritor::Send(const InheritedChange& change, bool required) {
     on_progress_();
   };
   busy_ = true;
-  context_.serve(change.request, [loop = context_.loop, alive = std::weak_ptr(alive_),
+  context_.serve(change.request, [loop = context_.loop, alive = lifetime_.Observe(),
                                   take](const absl::StatusOr<wire::StoreResponse>& response) {
     loop->Post([alive, take, status = response.status()] {
       if (!alive.expired()) take(status);
@@ -117,14 +117,12 @@ void Inheritor::CompleteBatch() {
             0, std::max(0, record->warnings_size() - kWarningsMax));
         return absl::OkStatus();
       },
-      [this, alive = std::weak_ptr(alive_),
-       promotion = std::exchange(promotion_, 0)](const auto& status) {
-        if (alive.expired()) return;
+      lifetime_.Bind([this, promotion = std::exchange(promotion_, 0)](const auto& status) {
         busy_ = false;
         if (!status.ok()) return;
         if (promotion != 0) taken_over_ = promotion;
         on_progress_();
-      });
+      }));
 }
 
 }  // namespace kvd::node

@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/standby/inherited_changes.h"
 #include "server/cluster/standby/standby_context.h"
 
@@ -50,7 +51,7 @@ class Inheritor {
   bool busy_ = false;
   MonotonicTime retry_at_ = kLongAgo;
   StandbyProblem problem_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

@@ -167,13 +167,13 @@ void Replicator::RunRound() {
 void Replicator::Log(StandbyLog::Change change) {
   logging_ = true;
   context_.log->Update(
-      [alive = std::weak_ptr(alive_), change = std::move(change),
+      [alive = lifetime_.Observe(), change = std::move(change),
        epoch = context_.record().role().epoch()](StandbyRecord* record) {
         if (alive.expired() || record->role().epoch() != epoch || record->has_intent())
           return absl::AbortedError("the role has changed");
         return change(record);
       },
-      WhileAlive([this](const absl::Status& status) {
+      lifetime_.Bind([this](const absl::Status& status) {
         logging_ = false;
         if (status.ok()) on_progress_();
       }));
@@ -204,7 +204,7 @@ void Replicator::AskForOffer() {
     if (!offer.ok()) ++address_;
     if (offer.ok() && epoch == context_.record().role().epoch()) OnOffer(request, *offer);
   };
-  RequestOffer(context_, Primary(), request, WhileAlive(take));
+  RequestOffer(context_, Primary(), request, lifetime_.Bind(take));
 }
 
 void Replicator::OnOffer(const internal::v1::OfferRequest& request,
@@ -222,7 +222,7 @@ void Replicator::OnOffer(const internal::v1::OfferRequest& request,
         TakeRecords(offer, context.record().role().replicated(), inherited);
         return absl::OkStatus();
       },
-      WhileAlive(
+      lifetime_.Bind(
           [this, request, offer, epoch = context_.record().role().epoch()](const auto& status) {
             busy_ = false;
             if (status.ok() && !logging_ && epoch == context_.record().role().epoch())

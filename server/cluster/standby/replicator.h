@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/standby/round_runner.h"
 
 namespace kvd::node {
@@ -37,14 +38,6 @@ class Replicator {
   void RunRound();
   // Logs a change, unless the epoch changes first. No other call begins meanwhile.
   void Log(StandbyLog::Change change);
-  // Wraps a callback, which is then dropped if this object is destroyed.
-  template <class F>
-  auto WhileAlive(F callback) {
-    return
-        [alive = std::weak_ptr(alive_), callback = std::move(callback)](const auto&... arguments) {
-          if (!alive.expired()) callback(arguments...);
-        };
-  }
 
   const StandbyContext& context_;
   const std::function<void()> on_progress_;
@@ -59,7 +52,7 @@ class Replicator {
   MonotonicTime next_offer_ = kLongAgo;
   MonotonicTime next_checkpoint_ = kLongAgo;
   StandbyProblem problem_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

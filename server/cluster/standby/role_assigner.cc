@@ -48,7 +48,7 @@ void RoleAssigner::Tick() {
   if (!IsCurrent()) {
     recovered_at_ = context_.cluster->ids().recovered_at;
     groups_.clear();
-    alive_ = std::make_shared<bool>(true);
+    lifetime_.Renew();
   }
   std::erase_if(groups_, [this](const auto& item) {
     return !item.second.calling && context_.cluster->FindGroup(item.first) == nullptr;
@@ -84,7 +84,7 @@ void RoleAssigner::Assign(GroupId id) {
   };
   context_.caller->ToLeader(
       id, WrapStandby(request), std::chrono::seconds(2),
-      [loop = context_.loop, alive = std::weak_ptr(alive_), take](const auto& response) {
+      [loop = context_.loop, alive = lifetime_.Observe(), take](const auto& response) {
         loop->Post([alive, take, parsed = UnwrapStandby(response)] {
           if (!alive.expired()) take(parsed);
         });

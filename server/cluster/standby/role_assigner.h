@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/standby/standby_context.h"
 
 namespace kvd::node {
@@ -52,7 +53,7 @@ class RoleAssigner {
   std::map<GroupId, Group> groups_;
   // A recovery of a group can take its role back.
   Timestamp recovered_at_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::node

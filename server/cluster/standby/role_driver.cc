@@ -17,21 +17,19 @@ RoleDriver::RoleDriver(const StandbyContext* context, const RoleHooks* hooks)
 std::function<void()> RoleDriver::Waker() {
   return [this] {
     if (std::exchange(waking_, true)) return;
-    context_.loop->Post([this, alive = std::weak_ptr(alive_)] {
-      if (alive.expired()) return;
+    context_.loop->Post(lifetime_.Bind([this] {
       waking_ = false;
       Tick();
-    });
+    }));
   };
 }
 
 MachineLog::Done RoleDriver::BeginStep() {
   busy_ = true;
-  return [this, alive = std::weak_ptr(alive_)](const absl::Status& status) {
-    if (alive.expired()) return;
+  return lifetime_.Bind([this](const absl::Status& status) {
     busy_ = false;
     if (status.ok()) Waker()();
-  };
+  });
 }
 
 bool RoleDriver::Log(const std::function<void(const ClusterFacts&, StandbyRecord*)>& change) {
@@ -168,7 +166,7 @@ bool RoleDriver::AdvanceIntent() {
   if (record.intent().discard() || record.intent().common() != 0 || !HasCompleteCopy(record))
     return Log(std::bind_front(decide, absl::UnknownError("not checked")));
   // A client may have written a key between the request and the fence.
-  hooks_.check_empty([this, alive = std::weak_ptr(alive_), decide, epoch = record.role().epoch(),
+  hooks_.check_empty([this, alive = lifetime_.Observe(), decide, epoch = record.role().epoch(),
                       done = BeginStep()](const absl::Status& empty) {
     done(absl::CancelledError());
     if (!alive.expired() && epoch == context_.record().role().epoch() &&

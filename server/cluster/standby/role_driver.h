@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/standby/followers.h"
 #include "server/cluster/standby/inheritor.h"
 #include "server/cluster/standby/replicator.h"
@@ -50,7 +51,7 @@ class RoleDriver {
 
   const StandbyContext& context_;
   const RoleHooks& hooks_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   bool waking_ = false;
   bool busy_ = false;
   RoleAssigner assigner_{&context_, Waker()};

@@ -119,7 +119,7 @@ StandbyRole::StandbyRole(StandbyContext context, RoleHooks hooks, shard::DataGro
 }
 
 StandbyRole::~StandbyRole() {
-  alive_.reset();
+  lifetime_.End();
   driver_.reset();
 }
 
@@ -247,7 +247,7 @@ void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int ad
   probe.set_probe(true);
   for (auto& position : PositionsOf(record(), context_.history->machine().record()))
     *probe.add_positions() = std::move(position);
-  auto take = [this, alive = std::weak_ptr(alive_), request, address, primary, done,
+  auto take = [this, alive = lifetime_.Observe(), request, address, primary, done,
                epoch](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
     if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
     if (!offer.ok() && address + 1 < request.addresses_size())
@@ -298,7 +298,7 @@ void StandbyRole::RecordIntent(StandbyRecord::Intent intent,
 
   // An empty primary usually means that the operator has exchanged the two addresses.
   const absl::Status exchanged = EmptyPrimaryError(context_.cluster_id.value());
-  auto unless_empty = [this, alive = std::weak_ptr(alive_), change, done](const Done& refuse) {
+  auto unless_empty = [this, alive = lifetime_.Observe(), change, done](const Done& refuse) {
     hooks_.check_empty([this, alive, change, done, refuse](const absl::Status& empty) {
       if (alive.expired()) return done(LeaderChangedError());
       empty.ok() ? log_.Update(change, done) : refuse(empty);
@@ -327,7 +327,7 @@ void StandbyRole::AskIfEmpty(const internal::v1::PrimaryAddress& primary, const 
   probe.set_probe(true);
   probe.set_check_keys(true);
   RequestOffer(context_, primary, std::move(probe),
-               [this, alive = std::weak_ptr(alive_), done,
+               [this, alive = lifetime_.Observe(), done,
                 then = std::move(then)](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
                  if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
                  offer.ok() ? then(offer->empty()) : done(ProbeError(offer.status()));

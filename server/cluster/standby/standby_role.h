@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/standby/role_driver.h"
 
 namespace kvd::node {
@@ -54,7 +55,7 @@ class StandbyRole {
   shard::DataGroup* const group_;
   Term term_;  // of the driver
   std::optional<RoleDriver> driver_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   // Last: their destructors call back, with errors.
   InheritedLog inherited_;
   StandbyLog log_;

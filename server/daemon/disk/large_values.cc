@@ -71,15 +71,14 @@ void LargeValues::CollectGarbage() {
   examining_ = sequence != examined_sequence_ && loop_->Now() >= examined_at_ + backoff_ * pause_;
   if (examining_) examined_sequence_ = sequence;
   collecting_ = true;
-  worker_->Run(
-      MakeJob([this, pass = storage::BlobGc(engine, {.find_garbage = examining_}),
-               spare = spare_bytes_, loop = loop_, alive = std::weak_ptr<bool>(alive_)]() mutable {
-        if (*spare != 0 && pass.Step(*spare)) return true;
-        loop->Post([this, alive, examined = pass.examined_bytes()] {
-          if (!alive.expired()) OnCollected(examined);
-        });
-        return false;
-      }));
+  worker_->Run(MakeJob([this, pass = storage::BlobGc(engine, {.find_garbage = examining_}),
+                        spare = spare_bytes_, loop = loop_, alive = lifetime_.Observe()]() mutable {
+    if (*spare != 0 && pass.Step(*spare)) return true;
+    loop->Post([this, alive, examined = pass.examined_bytes()] {
+      if (!alive.expired()) OnCollected(examined);
+    });
+    return false;
+  }));
 }
 
 void LargeValues::OnCollected(uint64_t examined_bytes) {

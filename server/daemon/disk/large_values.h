@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/worker.h"
 #include "raft/rocks/compaction_pace.h"
@@ -54,7 +55,7 @@ class LargeValues {
   uint64_t examined_live_bytes_ = 0;
   Duration pause_{};
   int backoff_ = 1;  // multiplies the pause while the live blob bytes do not change
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::server

@@ -202,7 +202,7 @@ void Reclaimer::Run(std::unique_ptr<Job> job) {
 }
 
 std::function<void()> Reclaimer::WhenDone() {
-  return [this, loop = loop_, alive = std::weak_ptr<bool>(alive_)] {
+  return [this, loop = loop_, alive = lifetime_.Observe()] {
     loop->Post([this, alive] {
       if (alive.expired()) return;
       running_ = false;

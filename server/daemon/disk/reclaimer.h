@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/worker.h"
 #include "raft/log/rocks/rocks_log_store.h"
@@ -55,7 +56,7 @@ class Reclaimer {
   MonotonicTime began_ = kLongAgo;
   MonotonicTime next_ = kLongAgo;
   const std::shared_ptr<std::atomic<bool>> room_is_short_ = std::make_shared<std::atomic<bool>>();
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::server

@@ -122,9 +122,7 @@ void KeyspaceClient::Send(uint64_t id) {
   if (pending.ticket != nullptr) MutableHeaderOf(&item)->set_owner(pending.ticket->owner().id);
   pending.refusal = absl::OkStatus();
   port_.execute(std::move(item),
-                [this, alive = std::weak_ptr<bool>(alive_), id](const ResponseItem& answer) {
-                  if (!alive.expired()) OnAnswer(id, answer);
-                });
+                lifetime_.Bind([this, id](const ResponseItem& answer) { OnAnswer(id, answer); }));
   auto open = pending_.find(id);
   if (open == pending_.end() || !open->second.refusal.ok()) return;
   open->second.leader = port_.leader(view_->prefix);

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/etcd.pb.h"
 #include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/items/kv_operations.h"
 #include "proto/types/etcd_keyspace.h"
@@ -112,7 +113,7 @@ class KeyspaceClient {
   std::map<uint64_t, Pending> pending_;
   uint64_t next_id_ = 1;
   absl::Status stop_reason_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::etcd

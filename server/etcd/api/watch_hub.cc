@@ -108,11 +108,11 @@ void WatchHub::AwaitTurn(std::deque<WatchId>* queue) {
   if (found == entries_.end()) return Schedule();
   EntryPtr entry = found->second;
   if (!entry->watch.run_in_turn) return CatchUp(id, entry);
-  entry->watch.run_in_turn([this, id, alive = std::weak_ptr(alive_)] {
-    if (alive.expired() || client_->stopped()) return;
+  entry->watch.run_in_turn(lifetime_.Bind([this, id] {
+    if (client_->stopped()) return;
     auto current = entries_.find(id);
     current != entries_.end() ? CatchUp(id, EntryPtr(current->second)) : Schedule();
-  });
+  }));
 }
 
 void WatchHub::Fetch(const wire::EtcdQuery::Events& asked, const std::shared_ptr<Page>& page,

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/etcd/api/keyspace_client.h"
 #include "server/request/watch/range_index.h"
 
@@ -98,7 +99,7 @@ class WatchHub {
   size_t reserved_bytes_ = 0;  // of the events that those reads deliver without another check
   std::vector<std::function<void()>> after_delivery_;
   std::deque<std::unique_ptr<Timer>> retries_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::etcd

@@ -187,20 +187,21 @@ void ExpiryHandler::ProposeExpire() {
   awaited_keys_.clear();
   expire_proposed_ = true;
   auto at_once = std::make_shared<bool>(true);
-  log_->Propose(std::move(command), [this, at_once, alive = replica_.Alive(), term = replica_.term](
-                                        const absl::StatusOr<CommandResult>& result) {
-    if (alive.expired() || term != replica_.term) return;
-    expire_proposed_ = false;
-    // Rejected: the log may know nothing of the clock yet.
-    if (*at_once) return expiring_.Restart();
-    if (std::exchange(reads_wait_, false) && replica_.events.on_shards_changed)
-      replica_.events.on_shards_changed();
-    if (!result.ok() || !result->more) return;
-    // Other requests run before the next deletions.
-    replica_.loop->Post([this, alive] {
-      if (!alive.expired()) Tick();
-    });
-  });
+  log_->Propose(std::move(command),
+                [this, at_once, alive = replica_.lifetime.Observe(),
+                 term = replica_.term](const absl::StatusOr<CommandResult>& result) {
+                  if (alive.expired() || term != replica_.term) return;
+                  expire_proposed_ = false;
+                  // Rejected: the log may know nothing of the clock yet.
+                  if (*at_once) return expiring_.Restart();
+                  if (std::exchange(reads_wait_, false) && replica_.events.on_shards_changed)
+                    replica_.events.on_shards_changed();
+                  if (!result.ok() || !result->more) return;
+                  // Other requests run before the next deletions.
+                  replica_.loop->Post([this, alive] {
+                    if (!alive.expired()) Tick();
+                  });
+                });
   *at_once = false;
 }
 

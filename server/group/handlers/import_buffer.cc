@@ -147,11 +147,10 @@ void ImportBuffer::BeginFile(ShardId shard, Import& import) {
     return file->Step();
   };
   LoopWorker(replica_.loop, replica_.options.layer_worker)
-      .Run(std::move(step), [this, alive = replica_.Alive(), shard, file = import.file] {
-        if (alive.expired()) return;
+      .Run(std::move(step), replica_.lifetime.Bind([this, shard, file = import.file] {
         auto it = imports_.find(shard);
         if (it != imports_.end() && it->second.file == file) it->second.file_ended = true;
-      });
+      }));
 }
 
 absl::Status ImportBuffer::EndFile(Import& import) {

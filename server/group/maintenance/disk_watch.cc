@@ -64,9 +64,7 @@ void DiskWatch::NoteTakenIn(size_t host, uint64_t bytes) {
   bool looks = taken_in < limit && taken_in + bytes >= limit;
   taken_in += bytes;
   if (!looks) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) Look();
-  });
+  loop_->Post(lifetime_.Bind([this] { Look(); }));
 }
 
 uint64_t DiskWatch::PromisedBytes() const {
@@ -83,15 +81,14 @@ void DiskWatch::Look(Action action) {
         *reading = ReadDisk(disk, action, reserve_bytes);
         return false;
       },
-      [this, reading, action, promised = PromisedBytes(), alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.Bind([this, reading, action, promised = PromisedBytes()] {
         reading_ = false;
         // The reading may lack any of the bytes that were accepted while it was in progress.
         for (uint64_t& taken_in : taken_in_elsewhere_) taken_in_ += std::exchange(taken_in, 0);
         reading->promised_bytes = promised + storage::kDiskBytesPerByte * taken_in_;
         Action next = Take(*reading);
         if (next != Action::kNone && action == Action::kNone) Look(next);
-      });
+      }));
 }
 
 DiskWatch::Action DiskWatch::Take(const storage::DiskReading& reading) {

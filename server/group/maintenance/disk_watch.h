@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop_worker.h"
 #include "raft/host/host_set.h"
 #include "server/storage/engine/disk_guard.h"
@@ -48,7 +49,7 @@ class DiskWatch {
   uint64_t taken_in_ = 0;  // bytes since the latest reading began
   // The same by hosts on other loops, each of which writes its own.
   std::vector<uint64_t> taken_in_elsewhere_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::shard

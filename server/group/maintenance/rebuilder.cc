@@ -41,9 +41,8 @@ void Rebuilder::Look() {
 void Rebuilder::Report(const absl::Status& damage, Duration delay,
                        const std::function<void()>& hopeless) {
   if (IsElsewhere(loop_)) {
-    loop_->Post([this, alive = std::weak_ptr<bool>(alive_), damage, delay, hopeless] {
-      if (!alive.expired()) Report(damage, delay, hopeless);
-    });
+    loop_->Post(
+        lifetime_.Bind([this, damage, delay, hopeless] { Report(damage, delay, hopeless); }));
     return;
   }
   if (host_ == nullptr) return;

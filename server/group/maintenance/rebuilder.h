@@ -15,6 +15,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "raft/host/host_set.h"
 
 namespace kvd::shard {
@@ -70,7 +71,7 @@ class Rebuilder {
   std::unique_ptr<Timer> timer_;
   bool possible_ = false;              // when it was looked at last
   std::unique_ptr<Timer> look_timer_;  // none if all groups live on the store's loop
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::shard

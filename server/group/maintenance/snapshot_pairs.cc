@@ -80,9 +80,7 @@ void GroupSnapshotStage::Add(std::string chunk, std::function<void(absl::Status)
         *added = pairs->Add(chunk);
         return false;
       },
-      [added, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) done(*added);
-      });
+      lifetime_.Bind([added, done = std::move(done)] { done(*added); }));
 }
 
 }  // namespace kvd::shard

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop_worker.h"
 #include "raft/host/replica/state_machine.h"
 #include "server/group/state/group_meta.h"
@@ -65,7 +66,7 @@ class GroupSnapshotStage : public raft::SnapshotStage {
  private:
   std::shared_ptr<SnapshotPairs> pairs_;
   const LoopWorker worker_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::shard

@@ -109,8 +109,7 @@ void Verifier::Begin(uint64_t id, GroupId group, Index index, std::unique_ptr<st
   kept.verification.id = id;
   kept.verification.index = index;
   kept.cancelled = std::make_shared<std::atomic<bool>>(false);
-  auto report = [this, loop = loop_,
-                 alive = std::weak_ptr<bool>(alive_)](const Verification& told) {
+  auto report = [this, loop = loop_, alive = lifetime_.Observe()](const Verification& told) {
     loop->Post([this, alive, told] {
       if (alive.expired()) return;
       for (Kept& kept : kept_) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "proto/foundation/base/ids.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/foundation/runtime/mutex.h"
 #include "proto/foundation/runtime/worker.h"
@@ -99,7 +100,7 @@ class Verifier {
   std::deque<Kept> kept_;  // oldest first
   // The last series that found the files intact. All groups share them.
   std::optional<uint64_t> intact_series_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::shard

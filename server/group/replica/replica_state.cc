@@ -114,9 +114,7 @@ absl::Status ReplicaState::Halt(const absl::Status& status) {
     Fatal(status);
     return status;
   }
-  rebuilder->Report(status, Duration::zero(), [this, weak = Alive(), status] {
-    if (!weak.expired()) Fatal(status);
-  });
+  rebuilder->Report(status, Duration::zero(), lifetime.Bind([this, status] { Fatal(status); }));
   return status;
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "proto/foundation/runtime/disk_reader.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/cluster_identity.h"
 #include "server/group/apply/executor.h"
 #include "server/group/maintenance/rebuilder.h"
@@ -41,8 +42,6 @@ struct ReplicaState {
     return cluster_version >= kExpiryWriteClusterVersion || meta.expiring.millis != 0;
   }
   storage::MvccReader reader() const { return {engine, group, meta.outputs.overlay()}; }
-  // Expires when the group is destroyed.
-  std::weak_ptr<bool> Alive() const { return alive; }
   absl::Status NotLeader() const;
 
   // Calls `run` with an executor on the entry's batch, and records the garbage that it leaves.
@@ -125,7 +124,7 @@ struct ReplicaState {
   Term term;
   Duration retention = options.retention;  // the cluster's setting overrides the option
   uint32_t cluster_version = kFirstClusterVersion;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;  // ends when the group is destroyed
 };
 
 }  // namespace kvd::shard

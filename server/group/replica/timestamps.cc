@@ -89,7 +89,7 @@ void Timestamps::CheckAhead(std::string_view field, Timestamp given,
     return done(LimitError(field, AheadMax(PhysicalMillis()).value(), given.value(),
                            "(a timestamp, over an hour ahead of the cluster's clock)"));
   }
-  auto decide = [this, alive = replica_.Alive(), name = std::string(field), given,
+  auto decide = [this, alive = replica_.lifetime.Observe(), name = std::string(field), given,
                  done = std::move(done)](const absl::Status& asked) {
     if (alive.expired()) return done(absl::UnavailableError("the replica is being removed"));
     uint64_t physical_millis = PhysicalMillis();

@@ -94,7 +94,7 @@ void LeaseKeeper::Tell(uint64_t id, v1::LeaseResponse* response) const {
 
 void LeaseKeeper::Confirm(const Done& done, std::function<void()> then) {
   shard::DataGroup* here = router_->To(office_->group).here;
-  here->reads().Prepare({}, [this, alive = std::weak_ptr<bool>(alive_), round = round_, done,
+  here->reads().Prepare({}, [this, alive = lifetime_.Observe(), round = round_, done,
                              then = std::move(then)](const auto& point) {
     if (alive.expired()) return done(Stopping());
     if (!point.ok()) return done(point.status());
@@ -135,7 +135,7 @@ void LeaseKeeper::Show(const v1::LeaseRequest& request, const Done& done) {
 
 void LeaseKeeper::ShowKeys(uint64_t id, const Done& done) {
   FindAttached(InOffice(), AttachedTo(id), kLeaseKeysShownMax,
-               [this, alive = std::weak_ptr<bool>(alive_), id, done](const auto& found) {
+               [this, alive = lifetime_.Observe(), id, done](const auto& found) {
                  if (alive.expired()) return done(Stopping());
                  if (!found.ok()) return done(found.status());
                  v1::LeaseResponse response;
@@ -188,8 +188,8 @@ void LeaseKeeper::WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint6
   bool owned = router_->To(office_->group).here->CanRecordLeaseOwners();
   std::string owner = owned ? NewOwner(request) : "";
   RequestItem item = GrantRecords(id, ttl_ms, owner, ended_at);
-  InOffice()(std::move(item), [this, alive = std::weak_ptr<bool>(alive_), office = *office_, id,
-                               ttl_ms, owner, request, done](const ResponseItem& out) {
+  InOffice()(std::move(item), [this, alive = lifetime_.Observe(), office = *office_, id, ttl_ms,
+                               owner, request, done](const ResponseItem& out) {
     if (alive.expired()) return done(Stopping());
     absl::Status status = service::ErrorOf(out);
     if (!status.ok()) {

@@ -19,7 +19,7 @@ constexpr size_t kEndingMax = 64;  // at a time
 absl::Status LeaseKeeper::Stopping() { return absl::UnavailableError("the store is stopping"); }
 
 LeaseKeeper::~LeaseKeeper() {
-  alive_.reset();
+  lifetime_.End();
   for (auto& [id, told] : ending_) {
     for (Done& done : told) done(Stopping());
   }
@@ -46,11 +46,10 @@ void LeaseKeeper::Look(GroupId group) {
 // Not within the turn that changes the group.
 void LeaseKeeper::LookAgain() {
   if (groups_.empty() || std::exchange(looks_, true)) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  loop_->Post(lifetime_.Bind([this] {
     looks_ = false;
     Refresh();
-  });
+  }));
 }
 
 void LeaseKeeper::Refresh() {
@@ -90,7 +89,7 @@ void LeaseKeeper::Leave() {
 }
 
 Execute LeaseKeeper::InOffice() const {
-  return [this, alive = std::weak_ptr<bool>(alive_), office = *office_](
+  return [this, alive = lifetime_.Observe(), office = *office_](
              RequestItem item, std::function<void(ResponseItem)> done) {
     if (!alive.expired()) return execute_(office, std::move(item), std::move(done));
     ResponseItem out;
@@ -103,29 +102,27 @@ void LeaseKeeper::Load(const std::string& from) {
   RequestItem item;
   item.mutable_scan()->mutable_range()->set_start(from);
   item.mutable_scan()->mutable_range()->set_end(PrefixEnd(OwnersPrefix()));
-  InOffice()(std::move(item),
-             [this, alive = std::weak_ptr<bool>(alive_), round = round_](const ResponseItem& out) {
-               if (alive.expired() || round != round_) return;
-               if (!service::ErrorOf(out).ok()) {
-                 // It begins anew then.
-                 office_.reset();
-                 return WakeAt(loop_->Now() + kAgainAfter);
-               }
-               for (const auto& row : out.scan().rows()) {
-                 // Owners sort after all leases.
-                 if (auto owned = ParseOwnerKey(row.key()))
-                   terms_.SetOwner(*owned, row.version().value());
-                 auto record = ParseRecordKey(row.key());
-                 if (!record) continue;
-                 if (record->key.empty()) {
-                   terms_.Begin(record->lease, DecodeTtl(row.version().value()), loop_->Now());
-                 } else if (terms_.Find(record->lease) == nullptr) {
-                   left_.insert(record->lease);
-                 }
-               }
-               if (!out.scan().done()) return Load(out.scan().resume_key());
-               OnLoaded();
-             });
+  InOffice()(std::move(item), lifetime_.Bind([this, round = round_](const ResponseItem& out) {
+    if (round != round_) return;
+    if (!service::ErrorOf(out).ok()) {
+      // It begins anew then.
+      office_.reset();
+      return WakeAt(loop_->Now() + kAgainAfter);
+    }
+    for (const auto& row : out.scan().rows()) {
+      // Owners sort after all leases.
+      if (auto owned = ParseOwnerKey(row.key())) terms_.SetOwner(*owned, row.version().value());
+      auto record = ParseRecordKey(row.key());
+      if (!record) continue;
+      if (record->key.empty()) {
+        terms_.Begin(record->lease, DecodeTtl(row.version().value()), loop_->Now());
+      } else if (terms_.Find(record->lease) == nullptr) {
+        left_.insert(record->lease);
+      }
+    }
+    if (!out.scan().done()) return Load(out.scan().resume_key());
+    OnLoaded();
+  }));
 }
 
 void LeaseKeeper::OnLoaded() {
@@ -171,22 +168,22 @@ void LeaseKeeper::End(uint64_t id, Done done) {
 }
 
 void LeaseKeeper::TryToEnd(uint64_t id) {
-  auto over = [this, alive = std::weak_ptr<bool>(alive_), office = *office_, round = round_,
-               id](const absl::Status& status) {
-    if (alive.expired() || !IsStillLeader(office)) return;
-    // Its record may have been read before it was deleted.
-    if (round != round_) return BeginAnew();
-    if (!status.ok()) {
-      again_.push_back(id);
-      return WakeAt(loop_->Now() + kAgainAfter);
-    }
-    terms_.Forget(id);
-    v1::LeaseResponse response;
-    response.add_leases()->set_lease_id(id);
-    std::vector<Done> told = std::move(ending_.extract(id).mapped());
-    for (Done& done : told) done(response);
-    Wake();
-  };
+  auto over =
+      lifetime_.Bind([this, office = *office_, round = round_, id](const absl::Status& status) {
+        if (!IsStillLeader(office)) return;
+        // Its record may have been read before it was deleted.
+        if (round != round_) return BeginAnew();
+        if (!status.ok()) {
+          again_.push_back(id);
+          return WakeAt(loop_->Now() + kAgainAfter);
+        }
+        terms_.Forget(id);
+        v1::LeaseResponse response;
+        response.add_leases()->set_lease_id(id);
+        std::vector<Done> told = std::move(ending_.extract(id).mapped());
+        for (Done& done : told) done(response);
+        Wake();
+      });
   std::make_shared<LeaseEnding>(id, InOffice(), std::move(over))->Start();
 }
 

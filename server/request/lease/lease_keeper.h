@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/request/lease/attached_keys.h"
 #include "server/request/lease/lease_terms.h"
 #include "server/request/lease/record_tidying.h"
@@ -111,7 +112,7 @@ class LeaseKeeper {
   std::unique_ptr<Timer> timer_;
   MonotonicTime wakes_at_;
   bool looks_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::lease

@@ -30,12 +30,10 @@ void RecordTidying::Look() {
   busy_ = true;
   KeyRange records{next_.empty() ? LeasesPrefix() : next_, PrefixEnd(LeasesPrefix())};
   Execute execute = in_office_();
-  FindAttached(execute, records, kRecordsAtOnce,
-               [this, execute, alive = std::weak_ptr<bool>(alive_)](const auto& found) {
-                 if (alive.expired()) return;
-                 busy_ = false;
-                 if (found.ok()) Delete(execute, *found);
-               });
+  FindAttached(execute, records, kRecordsAtOnce, lifetime_.Bind([this, execute](const auto& found) {
+    busy_ = false;
+    if (found.ok()) Delete(execute, *found);
+  }));
 }
 
 void RecordTidying::Delete(const Execute& execute, const AttachedKeys& found) {
@@ -57,11 +55,10 @@ void RecordTidying::Delete(const Execute& execute, const AttachedKeys& found) {
   if (useless == 0) return;
   busy_ = true;
   bool many = useless > found.keys.size() / 2;
-  execute(std::move(item), [this, alive = std::weak_ptr<bool>(alive_), many](const auto&) {
-    if (alive.expired()) return;
+  execute(std::move(item), lifetime_.Bind([this, many](const auto&) {
     busy_ = false;
     if (many && timer_ == nullptr) LookAfter(kRestOfMany);
-  });
+  }));
 }
 
 }  // namespace kvd::lease

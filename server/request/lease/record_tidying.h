@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "server/request/lease/attached_keys.h"
 
@@ -31,7 +32,7 @@ class RecordTidying {
   std::string next_;  // the record where it goes on; empty: the first
   bool busy_ = false;
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::lease

@@ -17,7 +17,7 @@ const std::string& FirstKeyOf(const shard::Command& step) {
 }  // namespace
 
 Participant::~Participant() {
-  alive_.reset();
+  lifetime_.End();
   for (auto& [id, part] : std::exchange(parts_, {})) {
     if (part.done) part.done(absl::UnavailableError("the store is stopping"));
   }
@@ -34,9 +34,7 @@ void Participant::Prepare(shard::DataGroup* group, shard::Command step,
   LockClaim claim;
   claim.Add(step);
   part.ticket = locks_.Enqueue(std::move(claim), step.attempt, [this, id] {
-    loop_->Post([this, id, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) Submit(id);
-    });
+    loop_->Post(lifetime_.Bind([this, id] { Submit(id); }));
   });
   part.step = std::move(step);
   part.done = std::move(done);
@@ -58,7 +56,7 @@ void Participant::Submit(const PartId& id) {
   for (const auto* operations : {&step.operations, &step.otherwise}) {
     for (const shard::Operation& op : *operations) keys.push_back(preparing_.insert(op.key));
   }
-  auto finish = [this, id, alive = std::weak_ptr<bool>(alive_), keys = std::move(keys),
+  auto finish = [this, id, alive = lifetime_.Observe(), keys = std::move(keys),
                  done = std::exchange(it->second.done, nullptr)](
                     absl::StatusOr<shard::CommandResult> result) {
     if (alive.expired()) return done(std::move(result));
@@ -88,11 +86,11 @@ void Participant::Resolve(shard::DataGroup* group, shard::Command step, bool yie
     return Release(id);
   }
   bool awaited = locks_.HasWaiters(it->second.ticket);
-  group->Submit(std::move(step), [this, id, alive = std::weak_ptr<bool>(alive_),
-                                  done = std::move(done)](auto result) {
-    if (!alive.expired()) Release(id);
-    done(std::move(result));
-  });
+  group->Submit(std::move(step),
+                [this, id, alive = lifetime_.Observe(), done = std::move(done)](auto result) {
+                  if (!alive.expired()) Release(id);
+                  done(std::move(result));
+                });
   if (awaited) group->HurryResolves();
 }
 

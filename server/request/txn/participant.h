@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/request/protocol/router.h"
 #include "server/request/txn/lock_queue.h"
 
@@ -58,7 +59,7 @@ class Participant {
   std::map<PartId, Part> parts_;
   std::multiset<std::string> preparing_;  // the keys of submitted steps that are not applied yet
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::service

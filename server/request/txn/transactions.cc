@@ -82,7 +82,7 @@ struct Transactions::Run {
 };
 
 Transactions::~Transactions() {
-  alive_.reset();
+  lifetime_.End();
   // The order of addresses would differ between replays of a simulated run.
   std::vector<RunPtr> runs(runs_.begin(), runs_.end());
   runs_.clear();
@@ -188,7 +188,7 @@ LockClaim Transactions::OwnClaim(const Run& run) {
 std::function<void()> Transactions::Resume(const RunPtr& run,
                                            void (Transactions::*next)(const RunPtr&)) {
   return [this, next, weak = std::weak_ptr<Run>(run), id = run->id] {
-    loop_->Post([this, next, weak, id, alive = std::weak_ptr<bool>(alive_)] {
+    loop_->Post([this, next, weak, id, alive = lifetime_.Observe()] {
       RunPtr waiting = weak.lock();
       if (!alive.expired() && runs_.contains(waiting) && waiting->id == id) (this->*next)(waiting);
     });
@@ -226,10 +226,9 @@ void Transactions::Advance(const RunPtr& run) {
     size_t index = run->sent++;
     const WritePart& part = run->others[index];
     send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id), reservation,
-          [this, alive = std::weak_ptr<bool>(alive_), run, id, index](const auto& answer) {
-            if (!alive.expired() && run->id == id && run->missing > 0)
-              OnVote(run, run->others[index], answer);
-          });
+          lifetime_.Bind([this, run, id, index](const auto& answer) {
+            if (run->id == id && run->missing > 0) OnVote(run, run->others[index], answer);
+          }));
   }
 }
 
@@ -267,9 +266,8 @@ void Transactions::Decide(const RunPtr& run) {
   step.otherwise_places = run->own.otherwise;
   for (const WritePart& part : run->others) step.parts.push_back(part.key);
   run->deciding = true;
-  group->Submit(std::move(command), [this, alive = std::weak_ptr<bool>(alive_), run](auto result) {
-    if (!alive.expired()) OnDecided(run, std::move(result));
-  });
+  group->Submit(std::move(command),
+                lifetime_.Bind([this, run](auto result) { OnDecided(run, std::move(result)); }));
 }
 
 void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> result) {
@@ -345,12 +343,13 @@ void Transactions::Tell(GroupId group, const shard::TransactionDecision& decisio
   auto left = std::make_shared<size_t>(decision.parts.size());
   for (const std::string& key : decision.parts) {
     send_(key, ResolveStep(decision.run, key, decision.at, decision.otherwise), reservation,
-          [this, alive = std::weak_ptr<bool>(alive_), left, group, run = decision.run,
-           committed = static_cast<bool>(decision.at)](const absl::StatusOr<std::string>& answer) {
-            if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;
-            shard::DataGroup* here = router_->To(group).here;
-            if (here != nullptr) here->handlers().transactions.NoteResolved(run);
-          });
+          lifetime_.Bind(
+              [this, left, group, run = decision.run, committed = static_cast<bool>(decision.at)](
+                  const absl::StatusOr<std::string>& answer) {
+                if (!answer.ok() || --*left != 0 || !committed) return;
+                shard::DataGroup* here = router_->To(group).here;
+                if (here != nullptr) here->handlers().transactions.NoteResolved(run);
+              }));
   }
 }
 
@@ -385,14 +384,14 @@ void Transactions::Tend(shard::DataGroup* group) {
 
 void Transactions::Settle(GroupId group, const shard::PreparedPart& part) {
   send_(part.primary, StepOf(TransactionStepKind::kSettle, part.run, part.primary), {},
-        [this, alive = std::weak_ptr<bool>(alive_), group, run = part.run](const auto& answer) {
-          if (alive.expired() || !answer.ok()) return;
+        lifetime_.Bind([this, group, run = part.run](const auto& answer) {
+          if (!answer.ok()) return;
           auto fate = shard::DecodeTransactionFate(*answer);
           shard::DataGroup* here = router_->To(group).here;
           if (!fate || fate->open || here == nullptr || !here->leads()) return;
           auto left = here->meta().transactions.parts().find(run);
           if (left != here->meta().transactions.parts().end()) Resolve(group, left->second, *fate);
-        });
+        }));
 }
 
 void Transactions::Resolve(GroupId group, const shard::PreparedPart& part,

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "kvd/v1/kv.pb.h"
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/group/data_group.h"
 #include "server/request/protocol/router.h"
 #include "server/request/txn/participant.h"
@@ -84,7 +85,7 @@ class Transactions {
   std::set<RunPtr> runs_;
   std::set<uint64_t> open_;                              // those that may yet be committed
   std::map<std::pair<GroupId, uint64_t>, Known> known_;  // what Tend has seen
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::service

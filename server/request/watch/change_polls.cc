@@ -17,7 +17,7 @@ absl::Status NotLeading(GroupId group) { return NotLeaderError(group, StoreId(),
 }  // namespace
 
 ChangePolls::~ChangePolls() {
-  alive_.reset();
+  lifetime_.End();
   auto polls = std::move(polls_);
   for (auto& [id, poll] : polls) {
     poll->timer.reset();
@@ -69,7 +69,7 @@ void ChangePolls::CheckStart(const PollPtr& poll) {
     return Look(poll);
   here->timestamps().CheckAhead(
       "the watch's start", start,
-      [this, alive = std::weak_ptr<bool>(alive_), poll](const absl::Status& issued) {
+      [this, alive = lifetime_.Observe(), poll](const absl::Status& issued) {
         if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
         if (issued.ok()) return Look(poll);
         // A token from the future belongs to another history: its holder must read again.
@@ -86,7 +86,7 @@ void ChangePolls::TellHowFar(const PollPtr& poll) {
     spec.consistency = shard::Consistency::kSnapshot;
     spec.timestamp = reach;
   }
-  here->reads().Prepare(spec, [this, alive = std::weak_ptr<bool>(alive_), poll](const auto& point) {
+  here->reads().Prepare(spec, [this, alive = lifetime_.Observe(), poll](const auto& point) {
     if (alive.expired()) return poll->done(absl::UnavailableError("the store is stopping"));
     shard::DataGroup* here = Leader(poll->group);
     // This store has not learned yet that another group has issued the timestamp.
@@ -102,7 +102,7 @@ void ChangePolls::TellHowFar(const PollPtr& poll) {
 
 std::function<void()> ChangePolls::Later(const PollPtr& poll,
                                          void (ChangePolls::*what)(const PollPtr&)) {
-  return [this, alive = std::weak_ptr<bool>(alive_), poll, what] {
+  return [this, alive = lifetime_.Observe(), poll, what] {
     if (!alive.expired()) return (this->*what)(poll);
     // Those that wait have been told.
     if (poll->id == 0 && poll->done) poll->done(absl::UnavailableError("the store is stopping"));

@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "proto/foundation/runtime/lifetime.h"
 #include "server/request/protocol/router.h"
 #include "server/request/watch/history_searches.h"
 #include "server/request/watch/range_index.h"
@@ -93,7 +94,7 @@ class ChangePolls {
   HistorySearches searches_;
   std::deque<PollPtr> step_queue_;
   size_t steps_ = 0;  // in progress; at most budgets_.steps_max
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kvd::watch

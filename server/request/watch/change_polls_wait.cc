@@ -54,13 +54,12 @@ void ChangePolls::Advance(GroupId id, Timestamp to) {
   shard::Command advance;
   advance.kind = shard::CommandKind::kClockAdvance;
   advance.timestamp = to;
-  here->Submit(std::move(advance), [this, alive = std::weak_ptr<bool>(alive_), id](auto result) {
-    if (alive.expired()) return;
+  here->Submit(std::move(advance), lifetime_.Bind([this, id](const auto& result) {
     Group& group = groups_[id];
     group.advancing = false;
     // If it failed, polls that wait for it look again when their time is over.
     if (result.ok()) Wake(std::exchange(group.reaching, {}));
-  });
+  }));
 }
 
 void ChangePolls::Wake(uint64_t id) {
@@ -68,9 +67,7 @@ void ChangePolls::Wake(uint64_t id) {
   if (poll == polls_.end() || std::exchange(poll->second->awake, true)) return;
   awake_.push_back(id);
   if (std::exchange(looks_, true)) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) LookAtAwake();
-  });
+  loop_->Post(lifetime_.Bind([this] { LookAtAwake(); }));
 }
 
 void ChangePolls::Wake(const std::set<uint64_t>& ids) {
@@ -89,9 +86,7 @@ void ChangePolls::LookAtAwake() {
   }
   looks_ = !awake_.empty();
   if (!looks_) return;
-  loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) LookAtAwake();
-  });
+  loop_->Post(lifetime_.Bind([this] { LookAtAwake(); }));
 }
 
 void ChangePolls::OnChanges(GroupId id) {
