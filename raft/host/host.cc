@@ -124,7 +124,7 @@ void Host::AwaitTick() {
   Duration interval =
       ticks_calmly_ ? context_.options.core.heartbeat_interval / 2 : context_.options.tick_interval;
   tick_timer_ = loop_->After(UntilNext(loop_->Now(), interval), [this] {
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(tick_timer_))] {});
+    tick_timer_.reset();
     Tick();
   });
 }

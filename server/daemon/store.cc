@@ -132,7 +132,6 @@ absl::Status Store::Start() {
 
 void Store::Watch() {
   Loop* loop = environment_.loop;
-  loop->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});  // it may be the one that calls
   Duration pause =
       membership_.IsNew() ? milliseconds(10) : UntilNext(loop->Now(), milliseconds(1000));
   timer_ = loop->After(pause, [this] { Watch(); });

@@ -87,10 +87,12 @@ absl::StatusOr<std::unique_ptr<StoreJobs>> StoreJobs::Create(const ServerOptions
   return std::unique_ptr<StoreJobs>(new StoreJobs(environment, *std::move(local)));
 }
 
+void StoreJobs::Start() {
+  timer_.Start(environment_.loop, kPressureInterval, [this] { Watch(); });
+  Watch();
+}
+
 void StoreJobs::Watch() {
-  Loop* loop = environment_.loop;
-  loop->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});
-  timer_ = loop->After(UntilNext(loop->Now(), kPressureInterval), [this] { Watch(); });
   service::Metrics::Lateness lateness = environment_.metrics->TakeLateness();
   if (environment_.node->budget().throttles_jobs) {
     pressure_.Saturate();

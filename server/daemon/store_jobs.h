@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/disk/disk_room.h"
 #include "server/daemon/job_host/local_jobs.h"
@@ -28,9 +29,9 @@ class StoreJobs {
   node::JobStore* store() { return local_.get(); }
 
   // On the loop.
-  void Start() { Watch(); }
+  void Start();
   void Collect(service::Metrics* metrics) const;
-  void Stop() { timer_.reset(); }
+  void Stop() { timer_.Stop(); }
   // Ends all attempts and waits for them: first of all. Not on the loop, which their threads ask.
   void EndAttempts() { local_->Stop(); }
 
@@ -42,7 +43,7 @@ class StoreJobs {
   const Environment environment_;
   const std::unique_ptr<jobs::LocalJobs> local_;
   jobs::Pressure pressure_;
-  std::unique_ptr<Timer> timer_;
+  PeriodicTimer timer_;
 };
 
 }  // namespace kvd::server

@@ -84,7 +84,6 @@ absl::Status LayerMaintenance::Complete(const storage::LayerId& id, const KeyRan
     (void)replica_.Halt(written);
     return absl::OkStatus();
   }
-  replica_.loop->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});
   timer_ = replica_.loop->After(kLayerStepPause, [this] { Run(); });
   return absl::OkStatus();
 }

@@ -172,7 +172,7 @@ void Proposer::SubmitResolve(Command&& command, CommandCallback callback) {
   if (resolves_timer_ != nullptr) return;
   KVD_FAULT_POINT(kResolvesWait);
   resolves_timer_ = replica_.loop->After(kWait, [this] {
-    replica_.loop->Post([ran = std::shared_ptr<Timer>(std::move(resolves_timer_))] {});
+    resolves_timer_.reset();
     HurryResolves();
   });
 }

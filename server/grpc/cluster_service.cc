@@ -198,8 +198,6 @@ void ClusterService::Later(std::function<void()> then, std::function<void()> sto
   waiting.stopped = std::move(stopped);
   waiting.timer = loop_->After(delay, [this, id, then = std::move(then)] {
     auto node = waiting_.extract(id);
-    // It is the one that calls.
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(node.mapped().timer))] {});
     then();
   });
 }

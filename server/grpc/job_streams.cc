@@ -51,13 +51,11 @@ class JobsService::JobStream : public StreamCall<Stream> {
                 });
   }
 
-  // Calls a member function after the delay, outside of the timer's callback.
+  // Calls a member function after the delay.
   void After(Duration delay, void (Stream::*next)()) {
     timer_ = owner_->loop_->After(delay, [self = this->shared_from_this(), next] {
-      self->owner_->loop_->Post([self, next] {
-        self->timer_.reset();
-        (self.get()->*next)();
-      });
+      self->timer_.reset();
+      (self.get()->*next)();
     });
   }
 

@@ -167,16 +167,14 @@ void KvService::Txn(const Peer& peer, v1::TxnRequest* request, Answer<v1::TxnRes
          });
 }
 
-void KvService::Duty() {
-  loop_->Post([ran = std::shared_ptr<Timer>(std::move(duty_))] {});
-  duty_ = loop_->After(std::chrono::seconds(1), [this] { Duty(); });
-  requests_.set_requests_max(RequestsMax(round_trips_()));
-}
-
 void KvService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   queue_ = queue;
   gate_ = gate;
-  if (round_trips_) Duty();
+  if (round_trips_) {
+    auto limit_requests = [this] { requests_.set_requests_max(RequestsMax(round_trips_())); };
+    limit_timer_.Start(loop_, std::chrono::seconds(1), limit_requests);
+    limit_requests();
+  }
   dispatcher_->set_requests(requests_.shared_from_this());
   UnaryServer<KvMethods> server{&service_, queue, {.stopped = &stopped_, .gate = gate, .ahead = 4}};
 #define KVD_ROUTE_PIPELINE(server, Method, Request, Response) \

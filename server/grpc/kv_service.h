@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "server/admission/ticket.h"
 #include "server/auth/peer_owner.h"
@@ -68,7 +69,7 @@ class KvService {
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
   void Stop() {
     stopped_ = true;
-    duty_.reset();
+    limit_timer_.Stop();
     watches_->FailPending(absl::UnavailableError("the store is stopping"));
   }
 
@@ -100,8 +101,6 @@ class KvService {
   template <class Operation>
   void ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>::Accept accept);
   void Txn(const Peer& peer, v1::TxnRequest* request, Answer<v1::TxnResponse> answer);
-  // Once a second: sets how many requests may be under way, by the other stores' round trips.
-  void Duty();
   // In the files *_stream.cc: accept streams from now on.
   void AcceptPipeline();
   void AcceptScan();
@@ -120,7 +119,7 @@ class KvService {
   const std::shared_ptr<watch::WatchDirectory> watches_ = std::make_shared<watch::WatchDirectory>();
   std::function<std::map<StoreId, Duration>()> round_trips_;
   DeleteAllGuard delete_all_guard_;
-  std::unique_ptr<Timer> duty_;
+  PeriodicTimer limit_timer_;  // adapts the limit of requests in flight to the round trips
   bool stopped_ = false;
 };
 

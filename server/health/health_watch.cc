@@ -16,9 +16,13 @@ std::string HealthWatch::Lines() const {
   return lines_;
 }
 
+void HealthWatch::Start() {
+  timer_.Start(loop_, kInterval, [this] { Look(); });
+  Look();
+}
+
 void HealthWatch::Look() {
   MonotonicTime now = loop_->Now();
-  timer_ = loop_->After(UntilNext(now, kInterval), [this] { Look(); });
   std::erase_if(known_, [this](const auto& item) { return !host_->Has(item.first); });
   for (GroupId group : host_->groups()) Note(group, now);
   if (host_->DiskOf(self_) != DiskState::kOk) disk_short_at_ = now;

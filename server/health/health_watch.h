@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "proto/foundation/runtime/mutex.h"
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "raft/host/host_set.h"
 #include "server/health/store_troubles.h"
 
@@ -23,9 +24,9 @@ class HealthWatch {
   HealthWatch(Loop* loop, raft::HostSet* host, StoreId self, Fill fill)
       : loop_(loop), host_(host), self_(self), fill_(std::move(fill)) {}
 
-  void Start() { Look(); }
+  void Start();
   // Before the host ends.
-  void Stop() { timer_.reset(); }
+  void Stop() { timer_.Stop(); }
 
   // As of now.
   std::vector<Trouble> Troubles() const;
@@ -52,7 +53,7 @@ class HealthWatch {
   const Fill fill_;
   std::map<GroupId, Known> known_;
   MonotonicTime disk_short_at_ = kLongAgo;
-  std::unique_ptr<Timer> timer_;
+  PeriodicTimer timer_;
   mutable Mutex mutex_;
   std::string lines_ ABSL_GUARDED_BY(mutex_);
 };

@@ -78,7 +78,7 @@ void Node::Stop() {
   if (lifetime_.ended()) return;  // stopped already, and what it used may be gone
   context_.groups->on_created = nullptr;
   context_.groups->on_removing = nullptr;
-  tick_.reset();
+  tick_.Stop();
   issued_.Stop();
   lifetime_.End();
   caller_.Close();
@@ -132,14 +132,12 @@ void Node::RunJobs(JobStore* store) {
 }
 
 void Node::Start() {
-  tick_ = context_.loop->After(kTickInterval, [this] { Tick(); });
+  tick_.Start(context_.loop, kTickInterval, [this] { Tick(); });
   standing_.Start();
 }
 
 void Node::Tick() {
   KVD_CHECK_LOOP(context_.loop);
-  context_.loop->Post([timer = std::shared_ptr<Timer>(std::move(tick_))] {});
-  tick_ = context_.loop->After(UntilNext(context_.loop->Now(), kTickInterval), [this] { Tick(); });
   if (context_.loop->Now() >= next_removal_) {
     next_removal_ = context_.loop->Now() + kRemovalInterval;
     context_.groups->RemoveWhoLeft();

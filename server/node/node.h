@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/foundation/runtime/lifetime.h"
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "server/cluster/jobs/job_station.h"
 #include "server/node/background_pacer.h"
 #include "server/node/controller_roles.h"
@@ -128,7 +129,7 @@ class Node : public NodeEvents {
   BackgroundPacer pacer_{context_};
   std::unique_ptr<backup::Agent> backup_agent_;
   std::unique_ptr<JobStation> station_;
-  std::unique_ptr<Timer> tick_;
+  PeriodicTimer tick_;
   MonotonicTime next_removal_ = kLongAgo;
 };
 

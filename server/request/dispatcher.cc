@@ -390,7 +390,6 @@ void Dispatcher::Hold(const RequestPtr& request, absl::Status late) {
     Held late = std::move(*it);
     held_.erase(it);
     held_bytes_ -= late.bytes;
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(late.timer))] {});
     Refuse(late.request->item, RouteOf(*late.request), late.late, late.request->done);
   });
   held_.push_back(std::move(held));

@@ -56,11 +56,8 @@ void ScanReader::Finish(absl::StatusOr<v1::ScanResponse> page) {
 bool ScanReader::Again(const absl::Status& status, const std::function<void()>& what) {
   if (!MayPass(status) || loop_->Now() - progress_at_ >= kAgainMax) return false;
   again_ = loop_->After(kAgainAfter, [self = shared_from_this(), what] {
-    // Not from within its own timer.
-    self->loop_->Post([self, what] {
-      self->again_.reset();
-      what();
-    });
+    self->again_.reset();
+    what();
   });
   return true;
 }

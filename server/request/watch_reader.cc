@@ -264,11 +264,8 @@ void WatchReader::StartOver(const absl::Status& why) {
     return Finish(lost ? absl::UnavailableError(why.message()) : why);
   }
   again_ = loop_->After(kAgainAfter, [self = shared_from_this()] {
-    // Not from within its own timer.
-    self->loop_->Post([self] {
-      self->again_.reset();
-      self->GoOn();
-    });
+    self->again_.reset();
+    self->GoOn();
   });
 }
 

@@ -67,8 +67,7 @@ void Driver::Fail(OperationId id, const absl::Status& status) {
   auto pause = Duration(static_cast<int64_t>(loop_->random().Between(
       static_cast<uint64_t>(run.pause.count() / 2), static_cast<uint64_t>(run.pause.count()))));
   run.retry = loop_->After(pause, [this, id] {
-    // It outlives the call that it makes.
-    auto ran = std::move(runs_.at(id).retry);
+    runs_.at(id).retry.reset();
     const Operation* o = state_->FindOperation(id);
     if (o != nullptr && IsOpen(o->phase)) Begin(id);
   });

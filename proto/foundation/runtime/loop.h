@@ -14,7 +14,7 @@ namespace kvd {
 
 using Task = absl::AnyInvocable<void()>;
 
-// Destroying it cancels the call, unless that has begun.
+// Destroying it cancels the call, unless that has begun. The call may destroy or replace its timer.
 class Timer {
  public:
   virtual ~Timer() = default;

@@ -138,11 +138,8 @@ void Agent::Continue(uint64_t id) {
 void Agent::ContinueAfter(uint64_t id, Duration delay) {
   Running& running = running_.at(id);
   running.pause = sources_.loop->After(delay, [this, id, task = running.task.get()] {
-    // Not from within its own timer.
-    sources_.loop->Post(lifetime_.Bind([this, id, task] {
-      auto found = running_.find(id);
-      if (found != running_.end() && found->second.task.get() == task) Continue(id);
-    }));
+    auto found = running_.find(id);
+    if (found != running_.end() && found->second.task.get() == task) Continue(id);
   });
 }
 

@@ -75,7 +75,7 @@ void JobStager::Stage(const wire::JobStageRequest& request, StoreDone done) {
   output->waiter = std::move(done);
   output->asked = loop_->Now();
   output->patience = loop_->After(kPatience, lifetime_.Bind([this, output] {
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(output->patience))] {});
+    output->patience.reset();
     Answer(output);
   }));
   Go(output);
@@ -127,7 +127,7 @@ void JobStager::Send(const OutputPtr& output, size_t target, std::string rows, i
           *timer = loop_->After(kPause, [this, alive, output, target, tries, timer,
                                          rows = std::move(rows)]() mutable {
             if (alive.expired()) return;
-            loop_->Post([timer] {});
+            timer->reset();
             if (IsWanted(output)) Send(output, target, std::move(rows), tries + 1);
           });
           return;
@@ -147,8 +147,7 @@ void JobStager::Fail(const OutputPtr& output, const absl::Status& status) {
 void JobStager::Answer(const OutputPtr& output) {
   if (!output->waiter) return;
   StoreDone waiter = std::exchange(output->waiter, nullptr);
-  if (output->patience != nullptr)
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(output->patience))] {});
+  output->patience.reset();
   bool done = output->read && output->sending == 0;
   if (done || !output->failed.ok()) outputs_.erase(output->attempt);
   if (!output->failed.ok() && !output->lost) return waiter(output->failed);

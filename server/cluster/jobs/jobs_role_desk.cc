@@ -134,12 +134,7 @@ void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
 void JobsRole::GetWhenOver(const v1::GetJobRequest& request, Duration wait, const StoreDone& done) {
   if (wait == Duration::zero() || !IsOpenJob(state(), request.job_id())) return Get(request, done);
   wait = std::min(wait, kJobWaitMax);
-  auto expired = [this, alive = lifetime_.Observe()] {
-    // A timer cannot be destroyed in its own callback.
-    loop_->Post([this, alive] {
-      if (!alive.expired()) RespondToWaiters();
-    });
-  };
+  auto expired = [this] { RespondToWaiters(); };
   waiters_.push_back({request, done, loop_->Now() + wait, loop_->After(wait, expired)});
 }
 

@@ -138,10 +138,8 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
     if (absl::IsOutOfRange(status)) return done_(status);
     if (InfoOf(status).kind == ErrorKind::kShardMoved && redirects_++ < kRedirectsMax) {
       timer_ = loop_->After(kRedirectPause, [self = shared_from_this(), request, next] {
-        self->loop_->Post([self, request, next] {
-          self->timer_.reset();
-          self->Send(request, next);
-        });
+        self->timer_.reset();
+        self->Send(request, next);
       });
       return;
     }

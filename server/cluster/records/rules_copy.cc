@@ -28,7 +28,7 @@ RulesCopy::RulesCopy(Loop* loop, GroupCaller* caller, Options options)
 
 void RulesCopy::Poll() {
   constexpr Duration kInterval = milliseconds(300);
-  loop_->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});
+  timer_.reset();
   wire::AccessRequest request;
   request.set_store_id(options_.store.value());
   request.set_requires_tls(options_.requires_tls);

@@ -46,8 +46,7 @@ void ReplicaChange::Step() {
         absl::AbortedError(absl::StrCat("group ", group_->group().value(), ": ", progress_)));
   }
   timer_ = loop_->After(kStepInterval, [this] {
-    // It outlives the call that it makes.
-    loop_->Post([timer = std::shared_ptr<Timer>(std::move(timer_))] {});
+    timer_.reset();
     Step();
   });
 }

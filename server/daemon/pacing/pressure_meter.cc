@@ -16,16 +16,15 @@ double NextCpuPressure(double pressure, double waiting_share) {
 PressureMeter::PressureMeter(Loop* loop, const node::Node* node,
                              std::vector<StallDetector::Subject> loops)
     : loop_(loop), node_(node), loops_(std::move(loops)) {
+  constexpr Duration kMeasureInterval = milliseconds(250);
+  timer_.Start(loop_, kMeasureInterval, [this] { Measure(); });
   Measure();
 }
 
 PressureMeter::~PressureMeter() { SetCpuPressure(0); }
 
 void PressureMeter::Measure() {
-  constexpr Duration kMeasureInterval = milliseconds(250);
   MonotonicTime now = loop_->Now();
-  loop_->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});  // it may be the caller
-  timer_ = loop_->After(UntilNext(now, kMeasureInterval), [this] { Measure(); });
   std::vector<Duration> before = std::exchange(waited_, {});
   if (!node_->serves_requests()) return SetCpuPressure(0);
   for (const StallDetector::Subject& subject : loops_)

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "server/daemon/diagnostics/stall_detector.h"
 #include "server/node/node.h"
 
@@ -30,7 +31,7 @@ class PressureMeter {
   const std::vector<StallDetector::Subject> loops_;
   std::vector<Duration> waited_;  // by each loop until `measured_at_`; empty without requests
   MonotonicTime measured_at_;
-  std::unique_ptr<Timer> timer_;
+  PeriodicTimer timer_;
 };
 
 }  // namespace kvd::server

@@ -16,7 +16,6 @@ void QuotaPacer::Start() {
 
 void QuotaPacer::Measure() {
   static constexpr double kExhausted = 0.9;
-  loop_->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});  // it may be the caller
   timer_ = loop_->After(2 * period_, [this, since = loop_->Now(), cpu = std::clock()] {
     const double used = static_cast<double>(std::clock() - cpu) / CLOCKS_PER_SEC;
     const double quota = quota_cores_ * std::chrono::duration<double>(loop_->Now() - since).count();

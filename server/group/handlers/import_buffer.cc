@@ -101,7 +101,7 @@ bool ImportBuffer::IsBehind(ShardId shard) const {
 
 void ImportBuffer::ScheduleRun() {
   timer_ = replica_.loop->After(milliseconds(5), [this] {
-    replica_.loop->Post([ran = std::shared_ptr<Timer>(std::move(timer_))] {});
+    timer_.reset();
     Run();
     if (!imports_.empty() && !replica_.halted) ScheduleRun();
   });

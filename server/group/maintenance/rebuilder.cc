@@ -29,13 +29,7 @@ bool OthersHaveState(const raft::HostSet& host, GroupId group) {
 
 Rebuilder::Rebuilder(Loop* loop, raft::HostSet* host) : loop_(loop), host_(host) {
   if (host->size() == 1 && host->loop(0) == loop) return;
-  look_timer_ = loop_->After(kLookInterval, [this] { Look(); });
-}
-
-void Rebuilder::Look() {
-  loop_->Post([ran = std::shared_ptr<Timer>(std::move(look_timer_))] {});
-  look_timer_ = loop_->After(kLookInterval, [this] { Look(); });
-  possible_ = Possible();
+  look_timer_.Start(loop_, kLookInterval, [this] { possible_ = Possible(); });
 }
 
 void Rebuilder::Report(const absl::Status& damage, Duration delay,
@@ -66,7 +60,7 @@ void Rebuilder::Note(const absl::Status& damage, Duration delay) {
 void Rebuilder::Stop() {
   host_ = nullptr;
   timer_.reset();
-  look_timer_.reset();
+  look_timer_.Stop();
 }
 
 bool Rebuilder::Possible() const {

@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "proto/foundation/runtime/lifetime.h"
+#include "proto/foundation/runtime/periodic_timer.h"
 #include "raft/host/host_set.h"
 
 namespace kvd::shard {
@@ -54,7 +55,6 @@ class Rebuilder {
  private:
   void Note(const absl::Status& damage, Duration delay);
   void Step();
-  void Look();
   // Whether the groups' leaders are elsewhere; where this store leads, it asks another to.
   bool FollowsEverywhere();
   // Whether it follows everywhere, and the leaders let it go.
@@ -69,8 +69,8 @@ class Rebuilder {
   MonotonicTime next_hand_over_ = kLongAgo;
   MonotonicTime next_word_;
   std::unique_ptr<Timer> timer_;
-  bool possible_ = false;              // when it was looked at last
-  std::unique_ptr<Timer> look_timer_;  // none if all groups live on the store's loop
+  bool possible_ = false;     // when it was looked at last
+  PeriodicTimer look_timer_;  // stopped if all groups live on the store's loop
   Lifetime lifetime_;
 };
 

@@ -141,11 +141,9 @@ void LeaseKeeper::OnLoaded() {
 
 void LeaseKeeper::WakeAt(MonotonicTime at) {
   if (timer_ != nullptr && wakes_at_ <= at) return;
-  // This may be its call.
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
   wakes_at_ = at;
   timer_ = loop_->After(std::max<Duration>(at - loop_->Now(), Duration::zero()), [this] {
-    loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
+    timer_.reset();
     Refresh();
     Wake();
   });

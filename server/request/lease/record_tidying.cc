@@ -21,7 +21,7 @@ void RecordTidying::Continue() {
 
 void RecordTidying::LookAfter(Duration pause) {
   timer_ = loop_->After(pause, [this] {
-    loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
+    timer_.reset();
     Look();
   });
 }

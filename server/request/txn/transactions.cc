@@ -309,8 +309,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
   }
   participant_.locks().Release(std::exchange(run->own_ticket, 0));
   ++run->attempts;
-  // This may be its call.
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
+  run->timer.reset();
   Duration pause =
       std::min<Duration>(kPauseMin * (int64_t{1} << std::min(run->attempts, 10)), kPauseMax);
   pause = Duration(static_cast<int64_t>(loop_->random().Between(
@@ -319,7 +318,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
     run->timer = loop_->After(pause, [this, weak = std::weak_ptr<Run>(run)] {
       RunPtr again = weak.lock();
       if (again == nullptr) return;
-      loop_->Post([ended = std::shared_ptr<Timer>(std::move(again->timer))] {});
+      again->timer.reset();
       Start(again);
     });
     return;
@@ -330,7 +329,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
 }
 
 void Transactions::Finish(const RunPtr& run, absl::StatusOr<CommandResult> result) {
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(run->timer))] {});
+  run->timer.reset();
   participant_.locks().Release(std::exchange(run->own_ticket, 0));
   admissions_.Release(std::exchange(run->admission, 0));
   runs_.erase(run);

@@ -31,8 +31,7 @@ void Turns::EndAll() {
 
 void Turns::Next(const std::string& key) {
   auto found = keys_.find(key);
-  // This may be the timer's call.
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(found->second.timer))] {});
+  found->second.timer.reset();
   auto& waiting = found->second.waiting;
   if (waiting.empty()) {
     keys_.erase(found);

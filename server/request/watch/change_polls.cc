@@ -239,8 +239,7 @@ void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse
     if (group.all.empty() && here != nullptr) here->changes().Listen(false);
   }
   if (poll->request.watch_id() == 0) searches_.Remove(poll->owner);
-  // This may be its call.
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(poll->timer))] {});
+  poll->timer.reset();
   std::exchange(poll->done, nullptr)(std::move(answer));
 }
 

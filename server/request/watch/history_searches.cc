@@ -42,8 +42,7 @@ void HistorySearches::Share(size_t count) {
 }
 
 void HistorySearches::RemoveIdle() {
-  // A timer must not be destroyed within its own callback.
-  loop_->Post([ended = std::shared_ptr<Timer>(std::move(timer_))] {});
+  timer_.reset();
   std::erase_if(searches_, [now = loop_->Now()](const auto& entry) {
     bool requested = entry.second.scan.use_count() > 1;
     return !requested && now - entry.second.used >= kSearchIdleMax;
