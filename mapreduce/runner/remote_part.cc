@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/backoff.h"
 
 namespace kvd::jobs {
 namespace {
@@ -13,8 +14,7 @@ using std::chrono::steady_clock;
 
 // How long a store that does not answer is asked again, and how often.
 constexpr std::chrono::seconds kPatience{5};
-constexpr std::chrono::milliseconds kPauseMin{20};
-constexpr std::chrono::milliseconds kPauseMax{500};
+constexpr Backoff kFetchBackoff{milliseconds(20), milliseconds(500)};
 // How often who waits for a piece looks whether it need not any more.
 constexpr std::chrono::milliseconds kFetchLook{50};
 
@@ -72,7 +72,7 @@ absl::StatusOr<std::string> PartStream::NextPiece() {
         absl::StrCat("store ", store_.value(), " did not respond to an earlier request"));
   }
   steady_clock::time_point give_up = steady_clock::now() + kPatience;
-  for (std::chrono::milliseconds pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
+  for (uint32_t retries = 0;; ++retries) {
     absl::StatusOr<std::string> bytes = Await();
     if (bytes.ok() || IsFinal(bytes.status()) || reading_.cancellation->IsSet()) return bytes;
     if (steady_clock::now() >= give_up) {
@@ -81,7 +81,7 @@ absl::StatusOr<std::string> PartStream::NextPiece() {
                                                  kPatience.count(),
                                                  " s: ", bytes.status().message()));
     }
-    reading_.cancellation->WaitFor(pause);
+    reading_.cancellation->WaitFor(std::chrono::ceil<milliseconds>(kFetchBackoff.Delay(retries)));
   }
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/backoff.h"
 
 namespace kvd::shardctrler {
 
@@ -39,7 +40,7 @@ void Driver::Begin(OperationId id) {
   const Operation o = *state_->FindOperation(id);
   Run& run = runs_[id];
   if (run.phase != o.phase) {
-    run.pause = Duration::zero();
+    run.retries = 0;
     run.trouble.clear();
   }
   run.answered = 0;
@@ -63,9 +64,8 @@ void Driver::Fail(OperationId id, const absl::Status& status) {
   run.trouble = std::string(status.message());
   run.answered_before = run.answered;
   run.attempt = ++attempts_;
-  run.pause = std::clamp(2 * run.pause, options_.retry_after_min, options_.retry_after_max);
-  auto pause = Duration(static_cast<int64_t>(loop_->random().Between(
-      static_cast<uint64_t>(run.pause.count() / 2), static_cast<uint64_t>(run.pause.count()))));
+  Backoff backoff{options_.retry_after_min, options_.retry_after_max};
+  Duration pause = backoff.JitteredDelay(run.retries++, &loop_->random());
   run.retry = loop_->After(pause, [this, id] {
     runs_.at(id).retry.reset();
     const Operation* o = state_->FindOperation(id);

@@ -47,7 +47,7 @@ class Driver {
   struct Run {
     Phase phase = Phase::kRunning;
     uint64_t attempt = 0;  // answers of earlier ones are not heard
-    Duration pause = Duration::zero();
+    uint32_t retries = 0;  // in this phase
     std::string trouble;
     // Calls of this attempt that were answered, and of the one that met the trouble.
     size_t answered = 0;

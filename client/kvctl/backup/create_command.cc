@@ -15,6 +15,7 @@
 #include "client/tools/tables/descriptors.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/foundation/units/duration.h"
 
 namespace kvd::kvctl {
@@ -50,8 +51,9 @@ absl::StatusOr<BackupLinks> CreateInDirectory(const Context& context, client::An
 absl::StatusOr<uint64_t> AwaitBackup(const Context& context, const BackupTarget& target,
                                      const backup::CreateOptions& options, uint64_t requested) {
   const uint64_t failing_s_max = std::max<uint64_t>(3 * context.timeout_ms / 1000, 1);
-  for (std::chrono::milliseconds pause(20);; pause = std::min(pause * 2, decltype(pause)(250))) {
-    std::this_thread::sleep_for(pause);
+  constexpr Backoff kPollBackoff{milliseconds(20), milliseconds(250)};
+  for (uint32_t polls = 0;; ++polls) {
+    std::this_thread::sleep_for(kPollBackoff.Delay(polls));
     auto list = ListSchedules(target.tasks()->stores());
     if (!list.ok()) return list.status();
     auto status = FindSchedule(*list, target.name());

@@ -10,6 +10,7 @@
 #include "client/lib/session/steady_reads.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
 #include "proto/types/timestamp.h"
@@ -20,7 +21,7 @@ namespace {
 using std::chrono::milliseconds;
 using Clock = std::chrono::steady_clock;
 
-constexpr milliseconds kPauseMax{100};
+constexpr Backoff kConflictBackoff{milliseconds(1), milliseconds(100)};
 constexpr uint64_t kScannedRowsMax = 10'000;
 // A transaction reserves its keys after so many failed attempts and so much time.
 constexpr int kStarvingAttempts = 5;
@@ -104,7 +105,8 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
     if (InfoOf(done).kind != ErrorKind::kConflict) return done;
     // Longer each time, and each client for another time; where the store has them take turns, it
     // is for the store to say when.
-    milliseconds longest = std::min(kPauseMax, milliseconds(1 << std::min(attempt, 10)));
+    auto longest =
+        std::chrono::ceil<milliseconds>(kConflictBackoff.Delay(static_cast<uint32_t>(attempt)));
     // Other writers are waiting if the failed commit has reserved its keys.
     if (attempts.reservation.id() != 0) longest = milliseconds(10);
     if (attempt >= kStarvingAttempts && Clock::now() - attempts.began >= kStarvingTime &&

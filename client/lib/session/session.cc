@@ -6,6 +6,7 @@
 #include "client/lib/session/session_call.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/permissions_unknown.h"
 
@@ -102,7 +103,7 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
     if (!absl::IsUnavailable(answer.status())) call.maybe_applied = true;
     if (!SaysPermissionsUnknown(call.last_error))
       call.last_error = absl::StrCat(call.address, ": ", std::string(answer.status().message()));
-    return RetryAfter(id, call, Backoff(call));
+    return RetryAfter(id, call, RetryDelay(call));
   }
   if (answer->has_error()) {
     return OnError(id, call, ParseStatus(answer->error().SerializeAsString()));
@@ -140,16 +141,16 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
       call.followed_hint = at_once;
       if (at_once) return RetryAfter(id, call, Duration::zero());
       return RetryAfter(id, call,
-                        std::max<Duration>(milliseconds(info.retry_after_ms), Backoff(call)));
+                        std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
     }
     case ErrorKind::kBusy:
       return RetryAfter(id, call,
-                        std::max<Duration>(milliseconds(info.retry_after_ms), Backoff(call)));
+                        std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
     case ErrorKind::kOutcomeUnknown:
       call.maybe_applied = true;
       if (leader_ == call.address) leader_.clear();
       ranges_.NoteLost(call.address);
-      return RetryAfter(id, call, Backoff(call));
+      return RetryAfter(id, call, RetryDelay(call));
     case ErrorKind::kSessionExpired:
       NoteToken(info.fresh_token, /*fresh=*/true);
       if (call.maybe_applied) return Finish(id, OutcomeUnknownError(std::string(error.message())));
@@ -167,7 +168,7 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
   if (absl::IsUnavailable(error)) {
     // This store may not know which group has the key; another one may.
     if (leader_ == call.address) leader_.clear();
-    return RetryAfter(id, call, Backoff(call));
+    return RetryAfter(id, call, RetryDelay(call));
   }
   // An error from applying the write has no detail; its outcome is stored, and later attempts get
   // it.
@@ -182,11 +183,9 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
   Finish(id, error);
 }
 
-Duration Session::Backoff(const Call& call) {
-  // Doubles up to the maximum, with jitter, so that clients do not return in step.
-  auto ceiling = options_.backoff_min * (int64_t{1} << std::min<uint32_t>(call.attempt, 16));
-  auto bounded = static_cast<uint64_t>(std::min<Duration>(ceiling, options_.backoff_max).count());
-  return Duration(static_cast<int64_t>(loop_->random().Between(bounded / 2, bounded)));
+Duration Session::RetryDelay(const Call& call) {
+  return Backoff{options_.backoff_min, options_.backoff_max}.JitteredDelay(call.attempt,
+                                                                           &loop_->random());
 }
 
 void Session::RetryAfter(uint64_t id, Call& call, Duration delay) {

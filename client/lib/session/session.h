@@ -125,7 +125,7 @@ class Session {
   void OnDeadline(uint64_t id);
   void Finish(uint64_t id, absl::StatusOr<ResponseItem> result);
   absl::Status Unanswered(const Call& call) const;
-  Duration Backoff(const Call& call);
+  Duration RetryDelay(const Call& call);
 
   Loop* const loop_;
   Network* const network_;

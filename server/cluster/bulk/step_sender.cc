@@ -1,14 +1,13 @@
 #include "server/cluster/bulk/step_sender.h"
 
-#include <algorithm>
-
+#include "proto/foundation/runtime/backoff.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
 namespace {
 
 constexpr Duration kBulkStepTimeout = milliseconds(2'500);
-constexpr Duration kBulkBackoffMax = milliseconds(250);
+constexpr Backoff kBulkBackoff{milliseconds(5), milliseconds(250)};
 
 }  // namespace
 
@@ -44,8 +43,7 @@ void StepSender::Try(uint64_t id) {
 void StepSender::OnResponse(uint64_t id, const absl::StatusOr<wire::StoreResponse>& response) {
   Call& call = calls_.at(id);
   if (!response.ok() && call.retry(response.status())) {
-    call.timer = loop_->After(call.backoff, [this, id] { Try(id); });
-    call.backoff = std::min(2 * call.backoff, kBulkBackoffMax);
+    call.timer = loop_->After(kBulkBackoff.Delay(call.retries++), [this, id] { Try(id); });
     return;
   }
   Done done = std::move(call.done);

@@ -35,7 +35,7 @@ class StepSender {
     wire::StoreRequest request;
     Retry retry;
     Done done;
-    Duration backoff = milliseconds(5);
+    uint32_t retries = 0;
     std::unique_ptr<Timer> timer;
   };
   void Try(uint64_t id);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
 
 namespace kvd::node {
@@ -45,8 +46,8 @@ void UsageSurvey::OnResponse(GroupId group, const absl::StatusOr<wire::StoreResp
   if (has_rows && (absl::IsNotFound(response.status()) || absl::IsDataLoss(response.status())))
     return Finish(response.status());
   if (!valid && (has_rows || InfoOf(response.status()).kind == ErrorKind::kBusy)) {
-    call.retry_delay = std::min<Duration>(2 * call.retry_delay, milliseconds(100));
-    call.timer = loop_->After(call.retry_delay, [this, group] { Ask(group); });
+    constexpr Backoff kSurveyBackoff{milliseconds(4), milliseconds(100)};
+    call.timer = loop_->After(kSurveyBackoff.Delay(call.retries++), [this, group] { Ask(group); });
     return;
   }
   for (int i = 0; i < call.request.prefixes_size(); ++i) {

@@ -36,7 +36,7 @@ class UsageSurvey {
   struct Call {
     internal::v1::UsageRequest request;
     std::vector<internal::v1::GroupUsage*> usages;  // in the result, for each prefix
-    Duration retry_delay = milliseconds(2);
+    uint32_t retries = 0;
     std::unique_ptr<Timer> timer;
   };
 

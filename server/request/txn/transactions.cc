@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
 #include "server/group/state/transaction_codec.h"
@@ -28,8 +29,7 @@ constexpr Duration kQueuedAttemptMax = milliseconds(1000);
 constexpr Duration kVotesMax = milliseconds(1000);
 // So long the coordinator is left to resolve parts, and to tell decisions, before others do.
 constexpr Duration kLeftAlone = milliseconds(300);
-constexpr Duration kPauseMin = milliseconds(1);
-constexpr Duration kPauseMax = milliseconds(50);
+constexpr Backoff kTransactionBackoff{milliseconds(1), milliseconds(50)};
 
 Command ResolveStep(uint64_t run, const std::string& key, Timestamp at, bool otherwise) {
   Command command = StepOf(TransactionStepKind::kResolve, run, key);
@@ -64,7 +64,7 @@ struct Transactions::Run {
   v1::Reservation reservation;
   MonotonicTime began;
   LockQueue::Ticket admission = 0;
-  int attempts = 0;
+  uint32_t attempts = 0;
 
   // Of the attempt that is under way.
   uint64_t id = 0;
@@ -310,10 +310,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
   participant_.locks().Release(std::exchange(run->own_ticket, 0));
   ++run->attempts;
   run->timer.reset();
-  Duration pause =
-      std::min<Duration>(kPauseMin * (int64_t{1} << std::min(run->attempts, 10)), kPauseMax);
-  pause = Duration(static_cast<int64_t>(loop_->random().Between(
-      static_cast<uint64_t>(pause.count()) / 2, static_cast<uint64_t>(pause.count()))));
+  Duration pause = kTransactionBackoff.JitteredDelay(run->attempts, &loop_->random());
   if (MaySucceedLater(why) && loop_->Now() + pause < run->began + kPatience) {
     run->timer = loop_->After(pause, [this, weak = std::weak_ptr<Run>(run)] {
       RunPtr again = weak.lock();
