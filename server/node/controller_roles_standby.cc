@@ -5,23 +5,25 @@
 #include "server/cluster/standby/primary_call.h"
 #include "server/cluster/standby/standby_role.h"
 #include "server/node/controller_roles.h"
+#include "server/request/protocol/paged_scan.h"
 
 namespace kvd::node {
 namespace {
 
-void CheckNoKeys(service::Dispatcher* dispatcher, const std::string& from,
+void CheckNoKeys(service::Dispatcher* dispatcher,
                  const std::function<void(const absl::Status&)>& done) {
-  service::RequestItem item;
-  item.mutable_scan()->mutable_range()->set_start(from);
-  item.mutable_scan()->set_limit(1);
-  item.mutable_scan()->set_keys_only(true);
-  dispatcher->Execute(std::move(item), [dispatcher, done](const service::ResponseItem& response) {
-    if (absl::Status error = service::ErrorOf(response); !error.ok())
-      return done(absl::UnavailableError(error.message()));
-    if (response.scan().count() != 0) return done(absl::FailedPreconditionError("a key exists"));
-    if (response.scan().done()) return done(absl::OkStatus());
-    CheckNoKeys(dispatcher, response.scan().resume_key(), done);
-  });
+  v1::ScanRequest first_key;
+  first_key.mutable_range();
+  first_key.set_limit(1);
+  first_key.set_keys_only(true);
+  auto keys = std::make_shared<uint64_t>();
+  service::ScanPages(
+      std::bind_front(&service::Dispatcher::Execute, dispatcher), std::move(first_key),
+      [keys](const v1::ScanResponse& page) { *keys += page.count(); },
+      [keys, done](const absl::Status& status) {
+        if (!status.ok()) return done(absl::UnavailableError(status.message()));
+        done(*keys == 0 ? absl::OkStatus() : absl::FailedPreconditionError("a key exists"));
+      });
 }
 
 }  // namespace
@@ -47,7 +49,7 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
               return controller_->SilenceOf(store) < within;
             });
           },
-      .check_empty = std::bind_front(CheckNoKeys, dispatcher_, "")};
+      .check_empty = std::bind_front(CheckNoKeys, dispatcher_)};
   standby_ = std::make_unique<StandbyRole>(std::move(context), std::move(hooks), local.group.get(),
                                            local.standby.get(), local.inherited.get());
   port_->set_gate(

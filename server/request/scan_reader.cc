@@ -6,6 +6,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/page_token.h"
+#include "server/request/protocol/paged_scan.h"
 
 namespace kvd::service {
 namespace {
@@ -69,15 +70,6 @@ void ScanReader::ReadAt(Timestamp at) {
   read->set_timestamp(at.value());
 }
 
-void ScanReader::GoOn(const v1::ScanResponse& page, v1::ScanRequest* request) {
-  request->clear_page_token();
-  if (request->reverse()) {
-    request->mutable_range()->set_end(page.resume_key());
-  } else {
-    request->mutable_range()->set_start(page.resume_key());
-  }
-}
-
 // One group after the other, as each says where the next one begins.
 void ScanReader::Probe() {
   KVD_FAULT_POINT(kScanProbes);
@@ -97,7 +89,7 @@ void ScanReader::OnProbed(const ResponseItem& answer) {
   progress_at_ = loop_->Now();
   at_ = std::max(at_, Timestamp(answer.scan().read_timestamp()));
   if (!answer.scan().done()) {
-    GoOn(answer.scan(), &probe_);
+    ContinueBehind(answer.scan(), &probe_);
     return Probe();
   }
   if (only_probes_) {
@@ -143,7 +135,7 @@ void ScanReader::OnAnswer(ResponseItem answer) {
   if (enough && !page.rows().empty())
     page.set_next_page_token(PageTokenAfter(page.rows().rbegin()->key(), request_.reverse()));
   page.set_count(rows_);
-  GoOn(page, &request_);
+  ContinueBehind(page, &request_);
   ReadAt(Timestamp(page.read_timestamp()));
   Finish(std::move(page));
 }

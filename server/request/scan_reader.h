@@ -37,8 +37,6 @@ class ScanReader : public std::enable_shared_from_this<ScanReader> {
  private:
   // The pages that follow.
   void ReadAt(Timestamp at);
-  // Of what the range still has, after an answer.
-  static void GoOn(const v1::ScanResponse& page, v1::ScanRequest* request);
   void Probe();
   void OnProbed(const ResponseItem& answer);
   void Ask();

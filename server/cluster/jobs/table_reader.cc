@@ -8,6 +8,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
+#include "server/request/protocol/paged_scan.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::node {
@@ -154,11 +155,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
       rows_[row.key()] = row.version().value();
     }
     if (page.done() || (request.limit() != 0 && !page.rows().empty())) return next();
-    if (request.reverse()) {
-      request.mutable_range()->set_end(page.resume_key());
-    } else {
-      request.mutable_range()->set_start(page.resume_key());
-    }
+    service::ContinueBehind(page, &request);
     Send(request, next);
   }
 

@@ -11,6 +11,7 @@ namespace {
 
 struct Search {
   AttachedKeys found;
+  uint64_t records = 0;
   size_t waits = 0;
   absl::Status failed;
   std::function<void(absl::StatusOr<AttachedKeys>)> done;
@@ -49,42 +50,33 @@ void LookAtKeys(const Execute& execute, const std::shared_ptr<Search>& search) {
   }
 }
 
-// A page can end before `limit` records, even without any: deleted records count towards its size.
-void ReadRecords(const Execute& execute, const KeyRange& records, uint64_t limit,
-                 const std::shared_ptr<Search>& search) {
-  RequestItem item;
-  v1::ScanRequest* scan = item.mutable_scan();
-  scan->mutable_range()->set_start(records.start);
-  scan->mutable_range()->set_end(records.end);
-  scan->set_limit(limit);
-  scan->set_keys_only(true);
-  execute(std::move(item), [execute, search, limit, end = records.end](const ResponseItem& out) {
-    search->failed = service::ErrorOf(out);
-    if (!search->failed.ok()) return search->Finish();
-    const v1::ScanResponse& page = out.scan();
-    for (const auto& row : page.rows()) {
-      auto record = ParseRecordKey(row.key());
-      if (!record || record->key.empty()) continue;
-      search->found.keys.push_back(
-          {record->lease, std::move(record->key), row.version().version(), false});
-    }
-    if (search->found.read_at == 0) search->found.read_at = page.read_timestamp();
-    uint64_t left = limit - static_cast<uint64_t>(page.rows_size());
-    if (left != 0 && !page.done())
-      return ReadRecords(execute, {page.resume_key(), end}, left, search);
-    search->found.more = left == 0;
-    if (search->found.more) search->found.next = page.rows(page.rows_size() - 1).key() + '\0';
-    LookAtKeys(execute, search);
-  });
-}
-
 }  // namespace
 
 void FindAttached(const Execute& execute, const KeyRange& records, uint64_t limit,
                   std::function<void(absl::StatusOr<AttachedKeys>)> done) {
   auto search = std::make_shared<Search>();
   search->done = std::move(done);
-  ReadRecords(execute, records, limit, search);
+  v1::ScanRequest scan;
+  scan.mutable_range()->set_start(records.start);
+  scan.mutable_range()->set_end(records.end);
+  scan.set_limit(limit);
+  scan.set_keys_only(true);
+  auto take = [search, limit](const v1::ScanResponse& page) {
+    AttachedKeys& found = search->found;
+    if (found.read_at == 0) found.read_at = page.read_timestamp();
+    for (const auto& row : page.rows()) {
+      if (++search->records == limit) {
+        found.more = true;
+        found.next = row.key() + '\0';
+      }
+      auto record = ParseRecordKey(row.key());
+      if (!record || record->key.empty()) continue;
+      found.keys.push_back({record->lease, std::move(record->key), row.version().version(), false});
+    }
+  };
+  service::ScanPages(execute, std::move(scan), take, [execute, search](const absl::Status& status) {
+    status.ok() ? LookAtKeys(execute, search) : search->done(status);
+  });
 }
 
 }  // namespace kvd::lease

@@ -9,11 +9,12 @@
 #include "absl/status/statusor.h"
 #include "proto/items/items.h"
 #include "proto/types/key_range.h"
+#include "server/request/protocol/paged_scan.h"
 
 namespace kvd::lease {
 
 // Executes a request for the stores' own keys, or anybody's; calls back once.
-using Execute = std::function<void(RequestItem, std::function<void(ResponseItem)>)>;
+using Execute = service::ItemExecutor;
 
 struct AttachedKeys {
   struct Key {

@@ -64,7 +64,7 @@ void LeaseKeeper::Refresh() {
   Leave();
   ++round_;
   office_ = now;
-  if (office_) return Load(LeasesPrefix());
+  if (office_) return Load();
   if (here) return;
   for (Waiting& w : std::exchange(waiting_, {})) w.done(NotLeaderError(GroupId(), StoreId(), ""));
 }
@@ -98,31 +98,39 @@ Execute LeaseKeeper::InOffice() const {
   };
 }
 
-void LeaseKeeper::Load(const std::string& from) {
-  RequestItem item;
-  item.mutable_scan()->mutable_range()->set_start(from);
-  item.mutable_scan()->mutable_range()->set_end(PrefixEnd(OwnersPrefix()));
-  InOffice()(std::move(item), lifetime_.Bind([this, round = round_](const ResponseItem& out) {
-    if (round != round_) return;
-    if (!service::ErrorOf(out).ok()) {
-      // It begins anew then.
-      office_.reset();
-      return WakeAt(loop_->Now() + kAgainAfter);
+void LeaseKeeper::Load() {
+  v1::ScanRequest records;
+  records.mutable_range()->set_start(LeasesPrefix());
+  records.mutable_range()->set_end(PrefixEnd(OwnersPrefix()));
+  auto execute = [this, round = round_](RequestItem item,
+                                        std::function<void(ResponseItem)> respond) {
+    auto in_round = [this, round, respond = std::move(respond)](ResponseItem response) {
+      if (round == round_) respond(std::move(response));
+    };
+    InOffice()(std::move(item), lifetime_.Bind(std::move(in_round)));
+  };
+  auto loaded = [this](const absl::Status& status) {
+    if (status.ok()) return OnLoaded();
+    // The next wake-up starts again.
+    office_.reset();
+    WakeAt(loop_->Now() + kAgainAfter);
+  };
+  service::ScanPages(
+      execute, std::move(records), [this](const auto& page) { LoadPage(page); }, loaded);
+}
+
+void LeaseKeeper::LoadPage(const v1::ScanResponse& page) {
+  for (const auto& row : page.rows()) {
+    // Owners sort after all leases.
+    if (auto owned = ParseOwnerKey(row.key())) terms_.SetOwner(*owned, row.version().value());
+    auto record = ParseRecordKey(row.key());
+    if (!record) continue;
+    if (record->key.empty()) {
+      terms_.Begin(record->lease, DecodeTtl(row.version().value()), loop_->Now());
+    } else if (terms_.Find(record->lease) == nullptr) {
+      left_.insert(record->lease);
     }
-    for (const auto& row : out.scan().rows()) {
-      // Owners sort after all leases.
-      if (auto owned = ParseOwnerKey(row.key())) terms_.SetOwner(*owned, row.version().value());
-      auto record = ParseRecordKey(row.key());
-      if (!record) continue;
-      if (record->key.empty()) {
-        terms_.Begin(record->lease, DecodeTtl(row.version().value()), loop_->Now());
-      } else if (terms_.Find(record->lease) == nullptr) {
-        left_.insert(record->lease);
-      }
-    }
-    if (!out.scan().done()) return Load(out.scan().resume_key());
-    OnLoaded();
-  }));
+  }
 }
 
 void LeaseKeeper::OnLoaded() {

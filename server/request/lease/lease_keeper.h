@@ -68,7 +68,8 @@ class LeaseKeeper {
   void BeginAnew();
   void Leave();
   // Reads all records from `from` on.
-  void Load(const std::string& from);
+  void Load();
+  void LoadPage(const v1::ScanResponse& page);
   void OnLoaded();
   void Answer(const v1::LeaseRequest& request, const Done& done);
   // PERMISSION_DENIED if the request names a lease of a user other than its restricted caller.
