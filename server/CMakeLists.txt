@@ -83,48 +83,79 @@ kvd_folder(auth
 kvd_folder(health DEPS kvd_proto kvd_raft_host kvd_shardctrler_scheduler PRIVATE_DEPS absl::time)
 
 # The map of shards, and calls to other stores.
-kvd_folder(cluster/routing DEPS kvd_proto kvd_proto_types kvd_proto_foundation_runtime
+kvd_folder(cluster/routing
+  DEPS kvd_proto kvd_proto_foundation_runtime kvd_proto_types
   PRIVATE_DEPS kvd_shardctrler_state)
 
-# Connects the job coordinator to the cluster's groups.
+# A store's part in jobs.
 kvd_folder(cluster/jobs
   DEPS kvd_mapreduce_coordinator kvd_proto_items kvd_server_cluster_routing kvd_server_group kvd_shardctrler_state
-  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables
-               kvd_server_request_protocol)
+  PRIVATE_DEPS kvd_server_request_protocol)
 
-# The controller group's other record machines: users, backups, schedules and background tasks.
+# The record machines of the controller's group, and a store's copy of the users.
 kvd_folder(cluster/records
-  DEPS kvd_server_auth kvd_server_cluster_jobs kvd_server_health kvd_server_storage_records
-  PRIVATE_DEPS kvd_mapreduce_messages)
+  DEPS kvd_mapreduce_coordinator_state kvd_server_auth kvd_server_cluster_routing kvd_server_storage_records
+       kvd_shardctrler_state)
 
-# Storage quotas on the controller's leader: the usage of all groups, and the checks of bulk changes.
+# The records and messages of storage quotas.
 kvd_folder(cluster/quotas DEPS kvd_server_cluster_records)
-# Bulk changes: their records, their driver on the controller's leader, and the staging of blocks.
-kvd_folder(cluster/bulk DEPS kvd_server_cluster_quotas kvd_shardctrler_scheduler PRIVATE_DEPS kvd_server_storage_records)
 
-# Publishes the outputs of jobs as bulk changes.
-kvd_folder(cluster/output DEPS kvd_server_cluster_bulk)
+# The records of bulk changes, and the staging of their blocks.
+kvd_folder(cluster/bulk
+  DEPS kvd_server_cluster_routing kvd_shardctrler_state
+  PRIVATE_DEPS kvd_server_cluster_jobs kvd_server_storage_records)
+
+# A store's part in the replication to a standby.
+kvd_folder(cluster/standby DEPS kvd_server_cluster_routing kvd_server_group)
 
 # The replicas of a store.
 kvd_folder(cluster/replicas
   DEPS kvd_mapreduce_coordinator_state kvd_server_cluster_routing kvd_server_group kvd_server_storage_records
        kvd_shardctrler_scheduler
-  PRIVATE_DEPS kvd_server_cluster_bulk kvd_server_cluster_records)
+  PRIVATE_DEPS kvd_server_cluster_bulk kvd_server_cluster_quotas)
 
-# The controller's leader.
-kvd_folder(cluster/controller
-  DEPS kvd_server_cluster_routing kvd_server_group kvd_server_health kvd_shardctrler_driver
+# The interface of a role of the controller's leader, and its way to the log.
+kvd_folder(controller/role DEPS kvd_server_group kvd_shardctrler_state)
+
+# Stores, groups and shards, on the controller's leader.
+kvd_folder(controller/cluster
+  DEPS kvd_server_cluster_routing kvd_server_controller_role kvd_server_health kvd_shardctrler_driver
   PRIVATE_DEPS kvd_raft_transport_wire kvd_server_cluster_replicas)
 
-# Backup schedules on the controller's leader.
-kvd_folder(cluster/backup DEPS kvd_server_cluster_controller kvd_server_cluster_records
+# Connects the job coordinator to the cluster's groups.
+kvd_folder(controller/jobs
+  DEPS kvd_server_cluster_jobs kvd_server_controller_role
+  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables)
+
+# Users, pins, the history and background work.
+kvd_folder(controller/records
+  DEPS kvd_server_cluster_records kvd_server_controller_jobs kvd_server_health
+  PRIVATE_DEPS kvd_mapreduce_messages)
+
+# Storage quotas: the usage of all groups, and the checks of bulk changes.
+kvd_folder(controller/quotas
+  DEPS kvd_server_cluster_quotas kvd_server_controller_role
+  PRIVATE_DEPS kvd_server_cluster_jobs)
+
+# Drives bulk changes.
+kvd_folder(controller/bulk
+  DEPS kvd_server_cluster_bulk kvd_server_controller_quotas kvd_shardctrler_scheduler
+  PRIVATE_DEPS kvd_server_cluster_jobs)
+
+# Publishes the outputs of jobs as bulk changes.
+kvd_folder(controller/output DEPS kvd_server_controller_bulk kvd_server_controller_jobs)
+
+# Backup schedules.
+kvd_folder(controller/backup
+  DEPS kvd_server_cluster_records kvd_server_controller_cluster
   PRIVATE_DEPS kvd_mapreduce_messages kvd_proto_archive)
 
-# Restores on the controller's leader.
-kvd_folder(cluster/restore DEPS kvd_server_cluster_backup kvd_server_cluster_bulk PRIVATE_DEPS kvd_proto_archive)
+# Restores.
+kvd_folder(controller/restore DEPS kvd_server_cluster_bulk kvd_server_controller_backup PRIVATE_DEPS kvd_proto_archive)
 
-# The cluster's role as a primary or a standby, on the controller's leader.
-kvd_folder(cluster/standby DEPS kvd_server_cluster_backup
+# The cluster's role as a primary or a standby.
+kvd_folder(controller/standby
+  DEPS kvd_server_cluster_standby kvd_server_controller_backup kvd_server_controller_records
   PRIVATE_DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_request_protocol)
 
 # The tasks of backups, verifications and restores on a store.
@@ -141,9 +172,9 @@ kvd_folder(backup/targets DEPS kvd_server_backup_s3)
 
 # A store as a member of a cluster, without I/O. The simulator runs this layer.
 kvd_folder(node
-  DEPS kvd_server_cluster_controller kvd_server_cluster_jobs kvd_server_cluster_replicas kvd_server_request
-  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_cluster_backup kvd_server_cluster_bulk
-               kvd_server_cluster_output kvd_server_cluster_records kvd_server_cluster_restore kvd_server_backup_standby)
+  DEPS kvd_server_cluster_replicas kvd_server_controller_cluster kvd_server_controller_jobs kvd_server_request
+  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_backup_standby kvd_server_controller_output
+               kvd_server_controller_restore kvd_server_controller_standby)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)
@@ -167,8 +198,8 @@ kvd_folder(grpc/transport
 # kvd's gRPC services.
 kvd_folder(grpc
   DEPS kvd_proto_network_grpc kvd_server_grpc_transport kvd_server_node
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_cluster_backup
-               kvd_server_cluster_bulk kvd_server_cluster_records kvd_server_cluster_standby)
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_controller_bulk
+               kvd_server_controller_standby)
 
 # The gRPC services of backups.
 kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node PRIVATE_DEPS kvd_server_cluster_standby)
@@ -177,7 +208,9 @@ kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node PRIVATE_DE
 kvd_folder(monitor/history DEPS kvd_proto kvd_proto_foundation_runtime)
 
 # The Monitor service, and the recording of the load history.
-kvd_folder(monitor DEPS kvd_server_cluster_quotas kvd_server_grpc kvd_server_monitor_history)
+kvd_folder(monitor
+  DEPS kvd_server_cluster_records kvd_server_grpc kvd_server_monitor_history
+  PRIVATE_DEPS kvd_server_controller_quotas)
 
 # Translates the HTTP requests of /kv into calls of the public API. No I/O.
 kvd_folder(console/kv DEPS kvd_proto kvd_proto_types kvd_server_http PRIVATE_DEPS kvd_proto_foundation_units)
@@ -209,8 +242,9 @@ kvd_folder(datadir DEPS kvd_proto_types kvd_proto_foundation_encryption PRIVATE_
 kvd_folder(demo DEPS absl::statusor absl::str_format absl::strings)
 
 # Logs and metrics.
-kvd_folder(daemon/monitoring DEPS kvd_server_grpc
-  PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_cluster_standby)
+kvd_folder(daemon/monitoring
+  DEPS kvd_server_grpc
+  PRIVATE_DEPS kvd_grpc_logging kvd_proto_foundation_version kvd_server_controller_standby)
 
 # Flags and the configuration file.
 kvd_folder(daemon/config
@@ -239,8 +273,8 @@ kvd_folder(daemon/backup_host DEPS kvd_server_backup_agent kvd_server_backup_tar
 
 # Puts a store together.
 kvd_folder(daemon
-  DEPS kvd_server_cluster_records kvd_server_daemon_diagnostics kvd_server_daemon_disk kvd_server_daemon_job_host
-       kvd_server_daemon_pacing kvd_server_grpc_backup kvd_server_monitor
+  DEPS kvd_server_daemon_diagnostics kvd_server_daemon_disk kvd_server_daemon_job_host kvd_server_daemon_pacing
+       kvd_server_grpc_backup kvd_server_monitor
   PRIVATE_DEPS kvd_proto_foundation_version kvd_server_console kvd_server_daemon_backup_host kvd_server_etcd_gateway
                kvd_server_etcd_grpc absl::time)
 

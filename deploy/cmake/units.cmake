@@ -18,8 +18,8 @@ kvd_unit(types HOT proto/archive proto/foundation proto/items proto/types)
 kvd_unit(network HOT proto/foundation/runtime/grpc proto/foundation/tls proto/network/grpc)
 kvd_unit(raft HOT raft/catchup raft/core raft/host raft/log raft/transport)
 kvd_unit(rocks HOT raft/log/rocks raft/rocks server/storage/rocks)
-kvd_unit(controller COOL shardctrler server/cluster/backup server/cluster/controller server/cluster/records
-  server/cluster/quotas server/health)
+kvd_unit(controller COOL shardctrler server/cluster/quotas server/cluster/records server/controller/backup
+  server/controller/cluster server/controller/quotas server/controller/records server/controller/role server/health)
 
 kvd_unit(sql_values HOT mapreduce/functions/query/syntax mapreduce/interface mapreduce/sql/values)
 kvd_unit(job_loops LOOPS mapreduce/dataflow mapreduce/functions mapreduce/sql/executor mapreduce/sql/expression
@@ -35,7 +35,7 @@ kvd_unit(kvctl_admin COLD client/kvctl/auth client/kvctl/backup client/kvctl/clu
 
 kvd_unit(state HOT server/group server/storage)
 kvd_unit(request WARM server/admission server/auth server/etcd/api server/etcd/requests server/request)
-kvd_unit(node WARM server/backup/agent server/backup/standby server/cluster server/node)
+kvd_unit(node WARM server/backup/agent server/backup/standby server/cluster server/controller server/node)
 kvd_unit(services WARM raft/transport/grpc server/console server/daemon/job_host server/etcd/grpc server/grpc server/monitor)
 kvd_unit(daemon COOL server/daemon server/etcd/gateway server/http)
 kvd_unit(setup COLD server/backup/s3 server/backup/targets server/daemon/backup_host server/daemon/config

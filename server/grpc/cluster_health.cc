@@ -2,11 +2,11 @@
 // controller also tells what that sees.
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "server/cluster/backup/schedule_role.h"
-#include "server/cluster/bulk/bulk_role.h"
-#include "server/cluster/controller/controller_health.h"
-#include "server/cluster/records/background_role.h"
-#include "server/cluster/standby/standby_role.h"
+#include "server/controller/backup/schedule_role.h"
+#include "server/controller/bulk/bulk_role.h"
+#include "server/controller/cluster/controller_health.h"
+#include "server/controller/records/background_role.h"
+#include "server/controller/standby/standby_role.h"
 #include "server/grpc/cluster_forward.h"
 #include "server/health/standby_troubles.h"
 

@@ -2,7 +2,7 @@
 
 #include "proto/foundation/encoding/utf8.h"
 #include "server/auth/rules.h"
-#include "server/cluster/quotas/quota_role.h"
+#include "server/controller/quotas/quota_role.h"
 #include "server/grpc/replica_status.h"
 #include "server/grpc/transport/disconnect.h"
 #include "server/monitor/quota_metrics.h"

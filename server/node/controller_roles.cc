@@ -5,17 +5,17 @@
 #include "proto/foundation/base/fault_point.h"
 #include "raft/transport/wire/who.h"
 #include "server/backup/agent/agent.h"
-#include "server/cluster/backup/schedule_role.h"
-#include "server/cluster/bulk/bulk_role.h"
-#include "server/cluster/controller/routing_answer.h"
-#include "server/cluster/output/output_role.h"
-#include "server/cluster/records/access_role.h"
-#include "server/cluster/records/background_role.h"
-#include "server/cluster/records/history_role.h"
-#include "server/cluster/records/pins.h"
-#include "server/cluster/restore/restore_role.h"
-#include "server/cluster/standby/standby_role.h"
-#include "server/cluster/standby/standby_rules.h"
+#include "server/controller/backup/schedule_role.h"
+#include "server/controller/bulk/bulk_role.h"
+#include "server/controller/cluster/routing_answer.h"
+#include "server/controller/output/output_role.h"
+#include "server/controller/records/access_role.h"
+#include "server/controller/records/background_role.h"
+#include "server/controller/records/history_role.h"
+#include "server/controller/records/pin_role.h"
+#include "server/controller/restore/restore_role.h"
+#include "server/controller/standby/standby_role.h"
+#include "server/controller/standby/standby_rules.h"
 
 namespace kvd::node {
 
@@ -23,54 +23,51 @@ ControllerRoles::ControllerRoles(const NodeContext& node, RemotePort* port,
                                  service::Dispatcher* dispatcher)
     : node_(node), port_(port), dispatcher_(dispatcher) {}
 
-ControllerRoles::~ControllerRoles() = default;
+ControllerRoles::~ControllerRoles() { Destroy(); }
 
 void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
-  controller_ = std::make_unique<ControllerRole>(node_.loop, local.group.get(), local.machine.get(),
-                                                 port_, node_.options.controller);
+  KVD_CHECK(roles_.empty());
+  Add(&history_, node_.loop, local.group.get(), local.history.get(), &local.machine->state());
+  Add(&controller_, node_.loop, local.group.get(), local.machine.get(), port_,
+      node_.options.controller);
   controller_->set_birth(birth);
-  desk_ = std::make_unique<ControllerDesk>(controller_.get(), local.group.get());
-  jobs_ = std::make_unique<JobsRole>(node_.loop, local.group.get(), local.jobs.get(),
-                                     &local.machine->state(), node_.caller, node_.routing,
-                                     std::bind_front(&service::Dispatcher::Execute, dispatcher_));
+  Add(&desk_, controller_.get(), local.group.get());
+  Add(&jobs_, node_.loop, local.group.get(), local.jobs.get(), &local.machine->state(),
+      node_.caller, node_.routing, std::bind_front(&service::Dispatcher::Execute, dispatcher_));
   jobs_->set_store(job_store_);
   jobs_->set_byte_rates(std::bind_front(ByteRateOf, local.access.get()));
-  access_ = std::make_unique<AccessRole>(node_.loop, local.group.get(), local.access.get(),
-                                         &local.machine->state(), jobs_.get());
-  pins_ = std::make_unique<PinRole>(node_.loop, local.group.get(), local.pins.get(),
-                                    &local.machine->state());
-  background_ = std::make_unique<BackgroundRole>(
-      node_.loop, local.group.get(),
+  Add(&access_, node_.loop, local.group.get(), local.access.get(), &local.machine->state(),
+      jobs_.get());
+  Add(&pins_, node_.loop, local.group.get(), local.pins.get(), &local.machine->state());
+  Add(&background_, node_.loop, local.group.get(),
       BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
                                &local.machine->state()});
   jobs_->set_ended_views([this] { return background_->EndedViews(); });
-  quotas_ =
-      std::make_unique<QuotaRole>(node_.loop, local.group.get(), node_.caller, local.access.get(),
-                                  &local.machine->state(), local.quota_totals.get());
-  bulk_ = std::make_unique<BulkRole>(BulkRole::Sources{
-      node_.loop, local.group.get(), node_.caller, local.bulk.get(), &local.machine->state(),
-      &controller_->load(), &local.jobs->state(), quotas_.get()});
-  history_ = std::make_unique<HistoryRole>(node_.loop, local.group.get(), local.history.get(),
-                                           &local.machine->state());
-  outputs_ = std::make_unique<OutputRole>(OutputRole::Sources{
-      node_.loop, local.group.get(), node_.caller, bulk_.get(), &local.jobs->state(),
-      [history = local.history.get()] { return history->since(); }});
+  Add(&quotas_, node_.loop, local.group.get(), node_.caller, local.access.get(),
+      &local.machine->state(), local.quota_totals.get());
+  Add(&bulk_, BulkRole::Sources{node_.loop, local.group.get(), node_.caller, local.bulk.get(),
+                                &local.machine->state(), &controller_->load(), &local.jobs->state(),
+                                quotas_.get()});
+  Add(&outputs_, OutputRole::Sources{node_.loop, local.group.get(), node_.caller, bulk_.get(),
+                                     &local.jobs->state(),
+                                     [history = local.history.get()] { return history->since(); }});
   outputs_->set_store(job_store_);
   jobs_->set_publisher(outputs_.get());
   auto warn = [this](const std::string& message) {
     if (backup_environment_ != nullptr) backup_environment_->Warn(message);
   };
-  schedules_ = std::make_unique<ScheduleRole>(ScheduleRole::Sources{
-      node_.loop,
-      local.group.get(),
-      node_.caller,
-      local.schedules.get(),
-      {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
-       local.pins.get(), local.schedules.get(), local.restores.get(), local.standby.get(),
-       local.inherited.get(), [this] { return node_.issued->Highest(); }},
-      warn,
-      [this](Timestamp issued) { node_.issued->Hear(issued); }});
-  restores_ = std::make_unique<RestoreRole>(
+  Add(&schedules_,
+      ScheduleRole::Sources{
+          node_.loop,
+          local.group.get(),
+          node_.caller,
+          local.schedules.get(),
+          {node_.options.cluster, controller_.get(), &local.jobs->state(), local.access.get(),
+           local.pins.get(), local.schedules.get(), local.restores.get(), local.standby.get(),
+           local.inherited.get(), [this] { return node_.issued->Highest(); }},
+          warn,
+          [this](Timestamp issued) { node_.issued->Hear(issued); }});
+  Add(&restores_,
       RestoreContext{node_.loop, node_.caller,
                      std::bind_front(&ScheduleRole::Facts, schedules_.get())},
       local.group.get(), local.restores.get(), &local.machine->state());
@@ -78,35 +75,12 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
 }
 
 void ControllerRoles::Destroy() {
-  standby_.reset();
-  restores_.reset();
-  schedules_.reset();
-  access_.reset();
-  background_.reset();
   if (jobs_ != nullptr) jobs_->set_publisher(nullptr);
-  outputs_.reset();
-  history_.reset();
-  bulk_.reset();
-  quotas_.reset();
-  pins_.reset();
-  jobs_.reset();
-  desk_.reset();
-  controller_.reset();
+  for (; !roles_.empty(); roles_.pop_back()) roles_.back().destroy();
 }
 
 void ControllerRoles::Tick() {
-  if (history_ != nullptr) history_->Tick();
-  if (controller_ != nullptr) controller_->Tick();
-  if (jobs_ != nullptr) jobs_->Tick();
-  if (access_ != nullptr) access_->Tick();
-  if (pins_ != nullptr) pins_->Tick();
-  if (background_ != nullptr) background_->Tick();
-  if (bulk_ != nullptr) bulk_->Tick();
-  if (quotas_ != nullptr) quotas_->Tick();
-  if (outputs_ != nullptr) outputs_->Tick();
-  if (schedules_ != nullptr) schedules_->Tick();
-  if (restores_ != nullptr) restores_->Tick();
-  if (standby_ != nullptr) standby_->Tick();
+  for (size_t i = 0; i < roles_.size(); ++i) roles_[i].role->Tick();
 }
 
 void ControllerRoles::SetJobStore(JobStore* store) {

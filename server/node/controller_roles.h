@@ -3,11 +3,14 @@
 // loop.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <utility>
+#include <vector>
 
-#include "server/cluster/controller/controller_desk.h"
-#include "server/cluster/controller/remote_port.h"
-#include "server/cluster/jobs/jobs_role.h"
+#include "server/controller/cluster/controller_desk.h"
+#include "server/controller/cluster/remote_port.h"
+#include "server/controller/jobs/jobs_role.h"
 #include "server/node/node_context.h"
 
 namespace kvd::acl {
@@ -69,6 +72,19 @@ class ControllerRoles {
   void AskStandby(const internal::v1::StandbyRequest& request, const StoreDone& done);
 
  private:
+  struct Added {
+    LeaderRole* role = nullptr;
+    std::function<void()> destroy;
+  };
+
+  // Creates a role, which may use all earlier ones. Roles tick in this order, and are destroyed in
+  // the reverse order.
+  template <class Role, class... Arguments>
+  void Add(std::unique_ptr<Role>* role, Arguments&&... arguments) {
+    *role = std::make_unique<Role>(std::forward<Arguments>(arguments)...);
+    roles_.push_back({role->get(), [role] { role->reset(); }});
+  }
+
   // OK if this store leads the controller, and has applied its log.
   absl::Status CheckReady() const;
   // The part of AskDesk that follows its checks.
@@ -89,6 +105,7 @@ class ControllerRoles {
   service::Dispatcher* const dispatcher_;
   JobStore* job_store_ = nullptr;
   backup::Environment* backup_environment_ = nullptr;
+  std::vector<Added> roles_;
   std::unique_ptr<ControllerRole> controller_;
   std::unique_ptr<ControllerDesk> desk_;
   std::unique_ptr<JobsRole> jobs_;

@@ -1,9 +1,9 @@
 // Connects the StandbyRole to the other roles of the controller.
 #include "server/auth/secrets.h"
-#include "server/cluster/backup/schedule_role.h"
-#include "server/cluster/bulk/bulk_role.h"
 #include "server/cluster/standby/primary_call.h"
-#include "server/cluster/standby/standby_role.h"
+#include "server/controller/backup/schedule_role.h"
+#include "server/controller/bulk/bulk_role.h"
+#include "server/controller/standby/standby_role.h"
 #include "server/node/controller_roles.h"
 #include "server/request/protocol/paged_scan.h"
 
@@ -50,8 +50,8 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
             });
           },
       .check_empty = std::bind_front(CheckNoKeys, dispatcher_)};
-  standby_ = std::make_unique<StandbyRole>(std::move(context), std::move(hooks), local.group.get(),
-                                           local.standby.get(), local.inherited.get());
+  Add(&standby_, std::move(context), std::move(hooks), local.group.get(), local.standby.get(),
+      local.inherited.get());
   port_->set_gate(
       [this](GroupId group) { return standby_ != nullptr && standby_->HasAssigned(group); });
 }

@@ -10,12 +10,12 @@
 #include "proto/foundation/runtime/lifetime.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
-#include "server/cluster/controller/controller_role.h"
 #include "server/cluster/replicas/groups.h"
 #include "server/cluster/replicas/importer.h"
 #include "server/cluster/replicas/load_report.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/cluster/routing/routing.h"
+#include "server/controller/cluster/controller_role.h"
 #include "server/node/issued_timestamps.h"
 #include "server/request/dispatcher.h"
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/transport/wire/who.h"
-#include "server/cluster/records/history_role.h"
+#include "server/controller/records/history_role.h"
 
 namespace kvd::node {
 

@@ -94,7 +94,7 @@ LIMITS = {
         ("Labels of a store", "{command.h:kLabelsMax}"),
         ("Name or value of a label", "{command.h:kLabelBytesMax}"),
         ("Pins of history", "{pins.cc:kPinsMax}"),
-        ("Lifetime of a pin", "{pins.cc:kPinSecondsMax}"),
+        ("Lifetime of a pin", "{pin_role.cc:kPinSecondsMax}"),
         ("Backup targets with a schedule or a recent backup", "{schedule_role.cc:kSchedulesMax}"),
         ("URL of a backup target", "{target_url.cc:kTargetBytesMax}"),
         ("Interval of scheduled backups", "1 s to {schedule_changes.cc:kIntervalSecondsMax}"),

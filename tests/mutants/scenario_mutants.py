@@ -3,7 +3,7 @@
 SCENARIO_MUTANTS = {
     "standby_scenario_test": [
         ("standby: hidden versions are deleted before the moves have ended",
-         "server/cluster/standby/role_driver.cc", "operation.opened > hidden_at_ ||", "true ||"),
+         "server/controller/standby/role_driver.cc", "operation.opened > hidden_at_ ||", "true ||"),
     ],
     "ordered_log_test": [
         ("ordered: a scan does not wait for a prepared key",

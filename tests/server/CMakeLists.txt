@@ -39,7 +39,7 @@ kvd_test(state_files_test SRCS state_files_test.cc DEPS kvd_server_daemon)
 kvd_test(file_check_test SRCS file_check_test.cc DEPS kvd_server_daemon kvd_raft_log_rocks kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(background_budget_test SRCS background_budget_test.cc DEPS kvd_server_node)
 kvd_test(store_jobs_test SRCS jobs/pressure_test.cc jobs/job_cut_test.cc jobs/output_merger_test.cc jobs/input_page_test.cc
-  DEPS kvd_server_node kvd_server_cluster_output kvd_server_daemon_job_host)
+  DEPS kvd_server_node kvd_server_controller_output kvd_server_daemon_job_host)
 kvd_test(health_test
   SRCS health/alerts.cc health/cluster_troubles_test.cc health/store_troubles_test.cc health/trouble_table_test.cc
   DEPS kvd_server_health)

@@ -15,16 +15,16 @@ kvd_folder(harness DEPS kvd_client_lib_session kvd_server_backup_agent kvd_serve
 kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)
 
 # Simulated clusters with their faults and checks.
-kvd_folder(world DEPS kvd_server_cluster_bulk kvd_tests_sim_workloads)
+kvd_folder(world DEPS kvd_server_controller_bulk kvd_tests_sim_workloads)
 
 # Backup schedules in a simulated cluster: their workload and their checks.
-kvd_folder(backup DEPS kvd_server_cluster_backup kvd_tests_sim_world)
+kvd_folder(backup DEPS kvd_server_controller_backup kvd_tests_sim_world)
 
 # Concurrent puts in a simulated cluster.
 kvd_folder(bursts DEPS kvd_tests_sim_world)
 
 # Two simulated clusters that are each other's standby in turn.
-kvd_folder(standby DEPS kvd_server_cluster_standby kvd_tests_sim_backup)
+kvd_folder(standby DEPS kvd_server_controller_standby kvd_tests_sim_backup)
 
 add_executable(soak soak.cc seed_blocks.h)
 target_link_libraries(soak PRIVATE kvd_tests_sim_world kvd_program_options kvd_options ${KVD_JEMALLOC})

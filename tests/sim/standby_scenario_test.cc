@@ -1,6 +1,6 @@
 // Interleavings of two clusters that random faults reach too rarely.
 #include "gtest/gtest.h"
-#include "server/cluster/standby/standby_role.h"
+#include "server/controller/standby/standby_role.h"
 #include "tests/sim/scenarios/scenario_world.h"
 #include "tests/sim/standby/site.h"
 

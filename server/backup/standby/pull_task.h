@@ -8,7 +8,7 @@
 
 #include "server/backup/agent/local_replicas.h"
 #include "server/backup/agent/task.h"
-#include "server/cluster/backup/task_call.h"
+#include "server/cluster/routing/task_call.h"
 #include "server/cluster/standby/spans.h"
 
 namespace kvd::backup {

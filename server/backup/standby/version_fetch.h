@@ -5,7 +5,7 @@
 #include <list>
 
 #include "server/backup/agent/task.h"
-#include "server/cluster/backup/task_call.h"
+#include "server/cluster/routing/task_call.h"
 #include "server/cluster/standby/spans.h"
 
 namespace kvd::backup {

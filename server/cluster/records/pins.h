@@ -11,9 +11,8 @@
 
 #include "mapreduce/coordinator/state/machine.h"
 #include "server/cluster/records/backup_marks.h"
-#include "server/cluster/records/machine_log.h"
 #include "server/cluster/records/standby_machine.h"
-#include "server/cluster/routing/store_caller.h"
+#include "shardctrler/state/state.h"
 
 namespace kvd::node {
 
@@ -41,31 +40,6 @@ class PinMachine : public RecordMachine {
   const StandbyMachine* const standby_;
   v1::PinResponse pins_;
   BackupMarks marks_;
-};
-
-// The leader's part. Lives on the store's loop.
-class PinRole {
- public:
-  // All given outlive it.
-  PinRole(Loop* loop, shard::DataGroup* group, const PinMachine* machine,
-          const shardctrler::State* cluster)
-      : group_(group), machine_(machine), cluster_(cluster), log_(loop, group, cluster) {}
-
-  void Tick() { log_.Tick(); }
-  // Requires: the group is ready.
-  void Handle(const v1::PinRequest& request, const StoreDone& done);
-  // The highest safe point that the pins and the setting history-retention-s allow; 0 while a pin
-  // is on its way to the log.
-  Timestamp Lowest() const;
-
- private:
-  void HandleHistory(const v1::PinRequest::History& request, const StoreDone& done);
-
-  shard::DataGroup* const group_;
-  const PinMachine* const machine_;
-  const shardctrler::State* const cluster_;
-  size_t proposed_ = 0;
-  MachineLog log_;
 };
 
 }  // namespace kvd::node

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kvd/internal/v1/standby_control.pb.h"
-#include "server/cluster/backup/task_call.h"
+#include "server/cluster/routing/task_call.h"
 
 namespace kvd::node {
 

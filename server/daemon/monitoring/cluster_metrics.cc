@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "proto/foundation/version/version.h"
-#include "server/cluster/backup/schedule_role.h"
-#include "server/cluster/controller/controller_health.h"
-#include "server/cluster/standby/standby_role.h"
+#include "server/controller/backup/schedule_role.h"
+#include "server/controller/cluster/controller_health.h"
+#include "server/controller/standby/standby_role.h"
 #include "server/health/trouble_table.h"
 
 namespace kvd::server {

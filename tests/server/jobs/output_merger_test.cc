@@ -1,4 +1,4 @@
-#include "server/cluster/output/output_merger.h"
+#include "server/controller/output/output_merger.h"
 
 #include <map>
 #include <random>

@@ -2,8 +2,8 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/types/own_keys.h"
-#include "server/cluster/quotas/quota_role.h"
 #include "server/cluster/records/rules_copy.h"
+#include "server/controller/quotas/quota_role.h"
 #include "tests/sim/scenarios/scenario_world.h"
 
 namespace kvd::sim {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
-#include "server/cluster/backup/schedule_role.h"
+#include "server/controller/backup/schedule_role.h"
 #include "tests/sim/backup/schedule_calls.h"
 
 namespace kvd::sim {

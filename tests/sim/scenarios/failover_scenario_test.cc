@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/cluster/controller/controller_health.h"
+#include "server/controller/cluster/controller_health.h"
 #include "tests/sim/scenarios/scenario_world.h"
 
 namespace kvd::sim {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/cluster/backup/schedule_rules.h"
+#include "server/controller/backup/schedule_rules.h"
 #include "tests/sim/backup/schedule_calls.h"
 #include "tests/sim/backup/schedule_work.h"
 #include "tests/sim/scenarios/scenario_world.h"

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "server/cluster/standby/primary_call.h"
-#include "server/cluster/standby/standby_role.h"
+#include "server/controller/standby/standby_role.h"
 
 namespace kvd::sim {
 
