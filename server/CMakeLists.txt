@@ -69,10 +69,13 @@ kvd_folder(request/txn DEPS kvd_server_request_protocol)
 # Watches.
 kvd_folder(request/watch DEPS kvd_server_request_protocol PRIVATE_DEPS kvd_server_request_etcd)
 
-# Dispatches requests to groups. No gRPC.
-kvd_folder(request
+# The parts of the dispatcher: routing, waiting, forwarding, reads and writes.
+kvd_folder(request/dispatch
   DEPS kvd_server_request_forward kvd_server_request_lease kvd_server_request_txn kvd_server_request_watch
   PRIVATE_DEPS kvd_server_request_etcd)
+
+# Dispatches requests to groups. No gRPC.
+kvd_folder(request DEPS kvd_server_request_dispatch PRIVATE_DEPS kvd_server_request_etcd)
 
 # Users, roles, and the permissions that requests need.
 kvd_folder(auth

@@ -182,8 +182,8 @@ MUTANTS = [
     ("a write over several groups is applied again when it is sent again", "server/group/apply/executor_transaction.cc",
      "if (duplicate->has_value()) return Whole(", "if (false) return Whole("),
     ("a decision is forgotten before all groups know it", "server/request/txn/transactions.cc",
-     "if (alive.expired() || !answer.ok() || --*left != 0 || !committed) return;",
-     "if (alive.expired() || --*left != 0 || !committed) return;"),
+     "if (!answer.ok() || --*left != 0 || !committed) return;",
+     "if (--*left != 0 || !committed) return;"),
     ("a compaction drops the last tombstone above older versions", "server/storage/mvcc/gc_filter.cc",
      "return sees_all_levels_ && ", "return "),
     ("the sweep does not look for older versions", "server/storage/mvcc/sweeper.cc",
@@ -311,13 +311,13 @@ MUTANTS = [
     ("an output counts where the clock is not above it yet", "server/group/state/output_steps.cc",
      "step.at >= record.prepared && now > step.at;", "step.at >= record.prepared;",
      "record.at = step.at;", "record.at = std::min(step.at, now);"),
-    ("a read that has waited is as of when it began", "server/request/dispatcher_read.cc",
-     "route.here->HurryResolves();\n    Hold(request, status);",
+    ("a read that has waited is as of when it began", "server/request/dispatch/read_path.cc",
+     "route.here->HurryResolves();\n    waiting_.Hold(request, status);",
      "auto* read = request->item.has_get() ? "
      "request->item.mutable_get()->mutable_read()\n                 : request->item.has_scan() ? "
      "request->item.mutable_scan()->mutable_read()\n                 : "
      "request->item.mutable_multi_get()->mutable_read();\n    read->set_consistency(v1::ReadOptions::SNAPSHOT);\n"
-     "    read->set_timestamp(point->at.value());\n    Hold(request, status);"),
+     "    read->set_timestamp(point->at.value());\n    waiting_.Hold(request, status);"),
     ("what an output replaces gets no tombstone", "server/group/handlers/output_rows_before_v15.cc",
      "bool replaced = timestamp != record.at;", "bool replaced = timestamp != record.at;\n    if (replaced) return true;"),
     ("what is staged survives a move", "server/group/handlers/shard_handler.cc",
@@ -370,12 +370,12 @@ MUTANTS = [
      "mark = std::max(mark, status.bytes_done);", "mark = status.bytes_done;"),
     ("a new coordinator forgets what was told of progress", "mapreduce/coordinator/job_progress.cc",
      "known = std::max(known, mark.bytes);", "(void)known;"),
-    ("a read is answered though the disk has not given all of it", "server/request/dispatcher_read.cc",
-     "if (!whole) return AwaitDisk(request, route);", "(void)whole;",
+    ("a read is answered though the disk has not given all of it", "server/request/dispatch/read_path.cc",
+     "if (!whole) return waiting_.AwaitDisk(request, route);", "(void)whole;",
      "served = attempt.whole() && status.ok();", "served = status.ok();"),
     ("the row cache learns from a read that lacks versions", "server/storage/mvcc/cached_get.cc",
      "if (Attempt::HasMissed() || !found.ok() ||", "if (!found.ok() ||"),
-    ("a scan that lacks versions takes ranges for empty", "server/request/scan_page.cc",
+    ("a scan that lacks versions takes ranges for empty", "server/request/dispatch/scan_page.cc",
      "|| !learns_ || Attempt::HasMissed()) return;", "|| !learns_) return;"),
     ("an entry is applied before its values are there", "server/group/applier.cc",
      "if (Attempt::HasMissed()) return absl::OkStatus();", "",
@@ -400,10 +400,15 @@ MUTANTS = [
      "if (Attempt::HasMissed()) {", "if (false) {",
      "  if (Attempt::HasMissed()) return absl::OkStatus();\n", ""),
     ("a get that waited for the disk is answered by who had the key before",
-     ("server/request/dispatcher_resume.cc", *["server/request/dispatcher_read.cc"] * 2),
-     "  auto fetched = [this, request] {\n",
-     "  auto fetched = [this, request, route, first = shard::ReadPoint{route.here->meta().clock, {}}] {\n"
-     "    if (request->item.has_get()) return Read(request, route, first);\n",
+     ("server/request/dispatcher.cc", "server/request/dispatch/read_path.cc",
+      *["server/request/dispatch/replica_reads.cc"] * 2),
+     "request->pieces != nullptr ? waiting_", "false ? waiting_",
+     "  if (!whole) return waiting_",
+     "  auto again = [this, request, route, first = shard::ReadPoint{route.here->meta().clock, {}}] {\n"
+     "    Read(request, route, first);\n  };\n"
+     "  if (!whole && request->item.has_get())\n"
+     "    return route.here->disk().Fetch(request->pieces, context_.lifetime.Bind(again));\n"
+     "  if (!whole) return waiting_",
      "  if (shard == nullptr) return Elsewhere(key);\n"
      "  if (route.here->MustWait(key, at)) return Undecided(route, key);\n  auto found",
      "  if (shard == nullptr && !Attempt::IsAgain()) return Elsewhere(key);\n"

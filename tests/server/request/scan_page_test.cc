@@ -1,6 +1,6 @@
 // Pages of a scan. What is remembered of ranges without live keys changes no answer, whatever is
 // written, published, moved, given up or taken in.
-#include "server/request/scan_page.h"
+#include "server/request/dispatch/scan_page.h"
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/runtime/random.h"

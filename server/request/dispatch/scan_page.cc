@@ -1,4 +1,4 @@
-#include "server/request/scan_page.h"
+#include "server/request/dispatch/scan_page.h"
 
 #include <algorithm>
 #include <utility>

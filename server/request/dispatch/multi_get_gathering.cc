@@ -1,5 +1,5 @@
-// A multi-get whose keys several groups own: each is asked for its own, and those that answered as
-// of an earlier timestamp than another once more, so that all keys are read at one timestamp.
+#include "server/request/dispatch/multi_get_gathering.h"
+
 #include <algorithm>
 #include <limits>
 #include <map>
@@ -7,15 +7,16 @@
 
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
-#include "server/request/dispatcher.h"
 #include "server/request/protocol/request_keys.h"
+#include "server/request/protocol/translate.h"
 
 namespace kvd::service {
+namespace {
 
-class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiGetGathering> {
+class MultiGetGathering : public std::enable_shared_from_this<MultiGetGathering> {
  public:
-  MultiGetGathering(Dispatcher* dispatcher, RequestPtr request)
-      : dispatcher_(dispatcher), request_(std::move(request)) {
+  MultiGetGathering(const DispatchContext* context, RequestPtr request)
+      : context_(*context), request_(std::move(request)) {
     answers_.resize(static_cast<size_t>(request_->item.multi_get().keys_size()));
   }
 
@@ -57,7 +58,7 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
       asked->done = [self = shared_from_this(), part](ResponseItem out) {
         self->OnAnswer(part, std::move(out));
       };
-      dispatcher_->Dispatch(asked);
+      context_.dispatch(asked);
     }
   }
 
@@ -150,7 +151,7 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
     request_->done(std::move(out));
   }
 
-  Dispatcher* const dispatcher_;
+  const DispatchContext& context_;
   const RequestPtr request_;
   std::map<GroupId, Part> parts_;
   std::vector<v1::MultiGetResponse::Item> answers_;
@@ -162,17 +163,19 @@ class Dispatcher::MultiGetGathering : public std::enable_shared_from_this<MultiG
   bool gathers_again_ = false;  // at the timestamp of the group that is ahead
 };
 
-bool Dispatcher::Gather(const RequestPtr& request, const Route& route) {
+}  // namespace
+
+bool GatherMultiGet(const DispatchContext& context, const RequestPtr& request, const Route& route) {
   if (!request->item.has_multi_get() || request->hops == 0) return false;
   const auto& keys = request->item.multi_get().keys();
   std::vector<GroupId> groups;
   bool several = false;
   for (const std::string& key : keys) {
-    groups.push_back(router_->Find(key).group);
+    groups.push_back(context.router->Find(key).group);
     several = several || groups.back() != route.group;
   }
   if (!several) return false;
-  auto gathering = std::make_shared<MultiGetGathering>(this, request);
+  auto gathering = std::make_shared<MultiGetGathering>(&context, request);
   for (int i = 0; i < keys.size(); ++i) gathering->Add(groups[static_cast<size_t>(i)], i);
   gathering->Start();
   return true;

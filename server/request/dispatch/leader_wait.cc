@@ -1,4 +1,4 @@
-#include "server/request/leader_wait.h"
+#include "server/request/dispatch/leader_wait.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,9 +1,10 @@
-// Passes requests on to other stores and loops, and follows their redirects.
+#include "server/request/dispatch/request_forwarding.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
-#include "server/request/dispatcher.h"
+#include "server/request/protocol/translate.h"
 
 namespace kvd::service {
 namespace {
@@ -14,12 +15,12 @@ constexpr Duration kLeaderNewsDelay = milliseconds(50);
 
 }  // namespace
 
-bool Dispatcher::CanForward(const Request& request, const Route& route) const {
+bool RequestForwarding::CanForward(const Request& request, const Route& route) const {
   if (forwarder_ == nullptr || HeaderOf(request.item)->forwarded()) return false;
-  return route.leader != identity_.store && !route.address.empty();
+  return route.leader != context_.identity.store && !route.address.empty();
 }
 
-RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, bool kept) {
+RequestItem RequestForwarding::PassedOn(const RequestPtr& request, const Route& route, bool kept) {
   RequestItem item;
   if (kept) {
     item = request->item;
@@ -33,29 +34,31 @@ RequestItem Dispatcher::PassedOn(const RequestPtr& request, const Route& route, 
   return item;
 }
 
-void Dispatcher::ToOtherLoop(const RequestPtr& request, const Route& route) {
+void RequestForwarding::ToOtherLoop(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kCrossesLoops);
   // The other loop takes a client's get or put over, as if it had arrived there, which saves a
   // copy. The group ID marks it, so that loops with different maps do not pass it back and forth.
   v1::RequestHeader* header = MutableHeaderOf(&request->item);
   bool plain = request->item.has_get() ||
                (request->item.has_put() && request->item.put().conditions().empty());
-  bool untried = request->hops == kHopsMax && request->retries == 0 && header->group_id() == 0;
+  bool untried =
+      request->hops == Request::kHopsMax && request->retries == 0 && header->group_id() == 0;
   if (plain && untried && !request->office) {
     header->set_group_id(route.group.value());
     return loops_->Carry(route.group, std::move(request->item), std::move(request->done));
   }
   // As with another store, the target group decides, and this dispatcher follows its redirects.
   bool kept = request->hops > 0 && request->item.ByteSizeLong() <= kKeptBytesMax;
-  loops_->Carry(route.group, PassedOn(request, route, kept),
-                [this, alive = lifetime_.Observe(), request, route, kept](ResponseItem answer) {
-                  if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
-                  answer.set_id(request->item.id());
-                  request->done(std::move(answer));
-                });
+  loops_->Carry(
+      route.group, PassedOn(request, route, kept),
+      [this, alive = context_.lifetime.Observe(), request, route, kept](ResponseItem answer) {
+        if (!alive.expired()) return OnForwarded(request, route, kept, std::move(answer));
+        answer.set_id(request->item.id());
+        request->done(std::move(answer));
+      });
 }
 
-void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
+void RequestForwarding::Forward(const RequestPtr& request, const Route& route) {
   KVD_FAULT_POINT(kForwarding);
   ++forwarded_;
   bool write = IsRetriableWrite(request->item);
@@ -64,7 +67,7 @@ void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
   // Only this store can retry an anonymous write.
   bool kept = anonymous || (request->hops > 0 && (request->retries > 0 ||
                                                   request->item.ByteSizeLong() <= kKeptBytesMax));
-  if (write && request->retries == 0) request->forwarded_at = loop_->Now();
+  if (write && request->retries == 0) request->forwarded_at = context_.loop->Now();
   bool read = IsRead(request->item);
   auto done = [=, this](absl::StatusOr<ResponseItem> answer) {
     if (!answer.ok()) {
@@ -75,21 +78,21 @@ void Dispatcher::Forward(const RequestPtr& request, const Route& route) {
                                                             : OutcomeUnknownError(why);
     }
     if (write && kept && RetryWrite(request, route, answer)) return;
-    if (anonymous && ReleaseIdentity(request, route, answer)) return Dispatch(request);
+    if (anonymous && ReleaseIdentity(request, route, answer)) return context_.dispatch(request);
     OnForwarded(request, route, kept, std::move(answer));
   };
   forward_monitor_.Forward(route, PassedOn(request, route, kept), std::move(done));
 }
 
-bool Dispatcher::RetryWrite(const RequestPtr& request, const Route& route,
-                            const absl::StatusOr<ResponseItem>& answer) {
+bool RequestForwarding::RetryWrite(const RequestPtr& request, const Route& route,
+                                   const absl::StatusOr<ResponseItem>& answer) {
   constexpr int kRetriesMax = 2;
   absl::Status error = answer.ok() ? ErrorOf(*answer) : answer.status();
   if (InfoOf(error).kind != ErrorKind::kOutcomeUnknown || request->retries == kRetriesMax)
     return false;
   // After the forwarder's timeout, the client is unlikely to be waiting still.
   constexpr Duration kAgeMax = std::chrono::seconds(5);
-  if (loop_->Now() > request->forwarded_at + kAgeMax) return false;
+  if (context_.loop->Now() > request->forwarded_at + kAgeMax) return false;
   if (request->retries++ == 0) {
     request->done = [error, done = std::move(request->done)](ResponseItem response) {
       AllowForEarlierAttempt(error, &response);
@@ -99,15 +102,15 @@ bool Dispatcher::RetryWrite(const RequestPtr& request, const Route& route,
   // Only a later attempt always records its result, which stops the earlier one.
   v1::Writer* writer = MutableHeaderOf(&request->item)->mutable_writer();
   writer->set_attempt(std::max(writer->attempt(), 2U));
-  router_->NoteLost(route);
-  request->hops = kHopsMax;
+  context_.router->NoteLost(route);
+  request->hops = Request::kHopsMax;
   request->leader_deadline = kLongAgo;
-  Dispatch(request);
+  context_.dispatch(request);
   return true;
 }
 
-bool Dispatcher::ReleaseIdentity(const RequestPtr& request, const Route& route,
-                                 const absl::StatusOr<ResponseItem>& answer) {
+bool RequestForwarding::ReleaseIdentity(const RequestPtr& request, const Route& route,
+                                        const absl::StatusOr<ResponseItem>& answer) {
   v1::Writer* writer = MutableHeaderOf(&request->item)->mutable_writer();
   writer->clear_client_id();
   writer->clear_sequence();
@@ -121,28 +124,29 @@ bool Dispatcher::ReleaseIdentity(const RequestPtr& request, const Route& route,
   return true;
 }
 
-void Dispatcher::OnForwarded(const RequestPtr& request, const Route& route, bool kept,
-                             absl::StatusOr<ResponseItem> answer) {
+void RequestForwarding::OnForwarded(const RequestPtr& request, const Route& route, bool kept,
+                                    absl::StatusOr<ResponseItem> answer) {
   ErrorInfo info = InfoOf(answer.ok() ? ErrorOf(*answer) : answer.status());
   bool elsewhere = info.kind == ErrorKind::kNotLeader || info.kind == ErrorKind::kShardMoved;
-  if (!answer.ok()) router_->NoteLost(route);
-  if (elsewhere) router_->Note(request->key, request->reverse, route, info);
+  if (!answer.ok()) context_.router->NoteLost(route);
+  if (elsewhere) context_.router->Note(request->key, request->reverse, route, info);
   // Certainly not executed there.
   bool free = elsewhere || (!answer.ok() && absl::IsUnavailable(answer.status()));
   if (free && kept && request->hops > 0) {
-    Route next = RouteOf(*request);
+    Route next = routing_.RouteOf(*request);
     bool other = next.group != route.group || next.leader != route.leader;
     --request->hops;
-    if (other && next.group) return Dispatch(request);
+    if (other && next.group) return context_.dispatch(request);
     // The replica here is about to learn that its leader is gone.
     bool first = request->leader_deadline == kLongAgo;
     if (first && next.here != nullptr && info.kind != ErrorKind::kShardMoved && !next.guessed &&
-        AwaitLeader(request, next.group, loop_->Now() + kLeaderNewsDelay))
+        waiting_.AwaitLeader(request, next.group, context_.loop->Now() + kLeaderNewsDelay))
       return;
   }
   // A guess that was wrong tells the client nothing: the group has no known leader.
-  if (!answer.ok() && free && route.guessed) answer = NotLeadingError(route, identity_.store);
-  if (!answer.ok()) return Refuse(request->item, route, answer.status(), request->done);
+  if (!answer.ok() && free && route.guessed)
+    answer = NotLeadingError(route, context_.identity.store);
+  if (!answer.ok()) return routing_.Refuse(request, route, answer.status());
   answer->set_id(request->item.id());
   request->done(*std::move(answer));
 }
