@@ -5,25 +5,28 @@
 #include "server/controller/bulk/bulk_role.h"
 #include "server/controller/standby/standby_role.h"
 #include "server/node/controller_roles.h"
-#include "server/request/protocol/paged_scan.h"
+#include "server/request/scan_reader.h"
 
 namespace kvd::node {
 namespace {
 
-void CheckNoKeys(service::Dispatcher* dispatcher,
-                 const std::function<void(const absl::Status&)>& done) {
+using CheckDone = std::function<void(const absl::Status&)>;
+
+void ExpectNoRows(const std::shared_ptr<service::ScanReader>& scan, const CheckDone& done) {
+  scan->Next([scan, done](const absl::StatusOr<v1::ScanResponse>& page) {
+    if (!page.ok()) return done(absl::UnavailableError(page.status().message()));
+    if (page->count() != 0) return done(absl::FailedPreconditionError("a key exists"));
+    page->done() ? done(absl::OkStatus()) : ExpectNoRows(scan, done);
+  });
+}
+
+// Like a client's scan, it continues through an election or the move of a shard.
+void CheckNoKeys(Loop* loop, service::Dispatcher* dispatcher, const CheckDone& done) {
   v1::ScanRequest first_key;
   first_key.mutable_range();
   first_key.set_limit(1);
   first_key.set_keys_only(true);
-  auto keys = std::make_shared<uint64_t>();
-  service::ScanPages(
-      std::bind_front(&service::Dispatcher::Execute, dispatcher), std::move(first_key),
-      [keys](const v1::ScanResponse& page) { *keys += page.count(); },
-      [keys, done](const absl::Status& status) {
-        if (!status.ok()) return done(absl::UnavailableError(status.message()));
-        done(*keys == 0 ? absl::OkStatus() : absl::FailedPreconditionError("a key exists"));
-      });
+  ExpectNoRows(std::make_shared<service::ScanReader>(loop, dispatcher, std::move(first_key)), done);
 }
 
 }  // namespace
@@ -49,7 +52,7 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
               return controller_->SilenceOf(store) < within;
             });
           },
-      .check_empty = std::bind_front(CheckNoKeys, dispatcher_)};
+      .check_empty = std::bind_front(CheckNoKeys, node_.loop, dispatcher_)};
   Add(&standby_, std::move(context), std::move(hooks), local.group.get(), local.standby.get(),
       local.inherited.get());
   port_->set_gate(
