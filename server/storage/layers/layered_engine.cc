@@ -5,6 +5,7 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/types/row_block.h"
+#include "server/storage/mvcc/mvcc_key.h"
 
 namespace kvd::storage {
 namespace {
