@@ -130,7 +130,8 @@ TEST(OrderedKeys, EachAcknowledgedPutExistsOnceAndInOrder) {
   const char* given = std::getenv("KVD_LOG_SEEDS");
   const uint64_t seeds = given == nullptr ? 20 : std::stoull(given);
   size_t checked = 0;
-  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+  // The faults of a seed decide how many puts succeed, so further seeds may have to follow.
+  for (uint64_t seed = 1; seed <= seeds || (checked <= 20 * seeds && seed <= 2 * seeds); ++seed) {
     SCOPED_TRACE(seed);
     World world({.seed = seed, .clients = 0});
     OrderedLog log(&world);
