@@ -159,6 +159,8 @@ void Chaos::Heal() {
     }
     if (round % 1000 == 999) goal = Index();  // it may have been lost with its leader
     if (!id || !goal || committed_.empty() || committed_.rbegin()->first < goal) continue;
+    // A deaf leader of an earlier term may propose at an index that others have long committed.
+    if (nodes_.at(id).core->commit_index() < goal) continue;
     bool all = true;
     for (const Member& m : nodes_.at(id).core->configuration().Members()) {
       all = all && (m.replica == deaf || nodes_.at(m.replica).applied >= goal);
