@@ -36,7 +36,7 @@ GroupMessage MessageOf(StoreId from, uint64_t number, MessageType type) {
   return m;
 }
 
-// A store that keeps what arrives, and answers each heartbeat.
+// A store that keeps what arrives, and answers each heartbeat and each request for a vote.
 class Node : public TransportHandler {
  public:
   explicit Node(uint64_t id, Duration answer_within = seconds(3))
@@ -112,8 +112,9 @@ class Node : public TransportHandler {
       loop_->Post([this] { Turn(); });
     }
     for (GroupMessage& m : messages) {
-      bool answer = answers && m.message.type == MessageType::kHeartbeat;
-      if (answer) to_answer_.emplace_back(m.message.from_store, m.message.round);
+      const MessageType type = m.message.type;
+      if (answers && (type == MessageType::kHeartbeat || type == MessageType::kVote))
+        to_answer_.push_back(m.message);
       Note([&] { numbers_.push_back(m.message.round); });
     }
   }
@@ -181,7 +182,10 @@ class Node : public TransportHandler {
   void Turn() {
     turn_posted_ = false;
     ++turns_;
-    for (auto& [store, number] : to_answer_) SendNow(store, number, MessageType::kHeartbeatReply);
+    for (const Message& m : to_answer_) {
+      const bool vote = m.type == MessageType::kVote;
+      SendNow(m.from_store, m.round, vote ? MessageType::kVoteReply : MessageType::kHeartbeatReply);
+    }
     to_answer_.clear();
   }
 
@@ -195,7 +199,7 @@ class Node : public TransportHandler {
   std::unique_ptr<grpc::Server> server_;
   std::thread thread_;
   std::map<StoreId, std::string> addresses_;  // of the loop
-  std::vector<std::pair<StoreId, uint64_t>> to_answer_;
+  std::vector<Message> to_answer_;
   bool turn_posted_ = false;
   std::atomic<uint64_t> greeted_{0};
   std::atomic<int> turns_{0};
@@ -240,7 +244,11 @@ TEST(GrpcTransportTest, AllArrivesInOrderInBothDirections) {
   Node a(1), b(2);
   a.Knows(b);
   constexpr uint64_t kCount = 3000;
-  for (uint64_t i = 0; i < kCount; ++i) a.Send(b, i);
+  // Heartbeats would overtake a long queue, such as the one that builds up during the connection.
+  a.OnLoop([&] {
+    for (uint64_t i = 0; i < kCount / 2; ++i) a.SendNow(b.id(), i, MessageType::kVote);
+  });
+  for (uint64_t i = kCount / 2; i < kCount; ++i) a.Send(b, i, MessageType::kVote);
   EXPECT_TRUE(a.AwaitNumber(kCount - 1));
   EXPECT_EQ(b.numbers(), Range(0, kCount));
   EXPECT_EQ(a.numbers(), Range(0, kCount));
