@@ -284,6 +284,8 @@ void JobDriver::Publish(JobId id, const Entry& entry) {
 }
 
 void JobDriver::Sweep(JobId id, const Entry& entry) {
+  // The job history can forget a job as soon as the job is swept.
+  if (entry.spec->standing && leader_.port->HasUnrecordedFailure(entry.spec->output.prefix)) return;
   bool published = entry.job.state == JobState::kDone;
   leader_.port->Sweep({id, entry.job.run_submitted()}, *entry.spec, published,
                       steps_->Then<Nothing>(id, [this, id](const Nothing&) { SweepTasks(id); }));

@@ -79,6 +79,9 @@ class Port {
   }
   // Omits the jobs whose failure a user has dismissed.
   virtual std::vector<EndedView> EndedViews() const { return {}; }
+  // Whether the failure or the replacement of a continuous job that writes to `prefix` is known
+  // only from the job history so far.
+  virtual bool HasUnrecordedFailure(const std::string& /*prefix*/) const { return false; }
   // Stores that have the slice's data now, the ones that should rather read it first. Asked often:
   // from memory, as far as is known.
   virtual std::vector<StoreId> Holders(const Slice& slice) = 0;

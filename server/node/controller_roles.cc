@@ -42,7 +42,8 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
   Add(&background_, node_.loop, local.group.get(),
       BackgroundRole::Machines{local.background.get(), local.pins.get(), &local.jobs->state(),
                                &local.machine->state()});
-  jobs_->set_ended_views([this] { return background_->EndedViews(); });
+  jobs_->set_failures({std::bind_front(&BackgroundRole::EndedViews, background_.get()),
+                       std::bind_front(&BackgroundRole::HasUnrecordedFailure, background_.get())});
   Add(&quotas_, node_.loop, local.group.get(), node_.caller, local.access.get(),
       &local.machine->state(), local.quota_totals.get());
   Add(&bulk_, BulkRole::Sources{node_.loop, local.group.get(), node_.caller, local.bulk.get(),

@@ -86,6 +86,14 @@ class Background(unittest.TestCase):
         self.ctl("job", "cancel", first["subject"])
         self.healthy()
 
+    def test_a_failed_standing_job_is_reported_without_a_job_history(self):
+        self.setting("job-history", 0, "job")
+        self.start_job("d", "bad")
+        until(lambda: not self.cluster.json("job", "list")[0].get("jobs"))
+        problem, = self.health()["troubles"]
+        self.assertRegex(problem["what"], 'no longer updates "out-d/".*unusable value')
+        self.ctl("job", "cancel", problem["subject"])
+
     def test_a_backup_that_fails_hangs_or_stops_running_is_reported(self):
         failing, hanging, periodic = (self.cluster.home / name for name in ("f", "h", "p"))
         self.ctl("put", "k", "v")

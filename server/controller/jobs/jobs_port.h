@@ -39,8 +39,12 @@ class JobsPort : public jobs::Port {
   void set_store(JobStore* store) { store_ = store; }
   // `publisher` must be replaced, by null, before it is destroyed.
   void set_publisher(OutputPublisher* publisher) { publisher_ = publisher; }
-  using FindEndedViews = std::function<std::vector<jobs::EndedView>()>;
-  void set_ended_views(FindEndedViews find) { ended_views_ = std::move(find); }
+  // The record of failed continuous jobs. It must be set before the first tick.
+  struct Failures {
+    std::function<std::vector<jobs::EndedView>()> ended_views;
+    std::function<bool(const std::string& prefix)> has_unrecorded;
+  };
+  void set_failures(Failures failures) { failures_ = std::move(failures); }
   bool IsBulkChange(const jobs::JobKey& job, const jobs::JobSpec& spec) const;
   // Plans a query at `at` without a job. Requires: `spec` is valid, and `at` is not in the future.
   void Explain(const jobs::JobSpec& spec, Timestamp at, Done<v1::ExplainQueryResponse> done);
@@ -56,8 +60,9 @@ class JobsPort : public jobs::Port {
                      Done<std::vector<jobs::InputTable>> done) override;
   void OutputChanged(const jobs::JobSpec& spec, Timestamp since, Timestamp at,
                      Done<bool> done) override;
-  std::vector<jobs::EndedView> EndedViews() const override {
-    return ended_views_ ? ended_views_() : Port::EndedViews();
+  std::vector<jobs::EndedView> EndedViews() const override { return failures_.ended_views(); }
+  bool HasUnrecordedFailure(const std::string& prefix) const override {
+    return failures_.has_unrecorded(prefix);
   }
   std::vector<StoreId> Holders(const jobs::Slice& slice) override;
   void Stage(const jobs::JobKey& job, const jobs::JobSpec& spec, const std::vector<Winner>& winners,
@@ -180,7 +185,7 @@ class JobsPort : public jobs::Port {
   const ExecuteRequest execute_;
   JobStore* store_ = nullptr;
   OutputPublisher* publisher_ = nullptr;
-  FindEndedViews ended_views_;
+  Failures failures_;
   uint64_t round_ = 0;  // of the last output that was opened: the term, and how many in it
   std::map<uint64_t, Timestamp> opened_;  // when a job's first round was, until it is published
   Lifetime lifetime_;

@@ -31,7 +31,7 @@ class JobsRole : public LeaderRole {
     publisher_ = publisher;
     port_.set_publisher(publisher);
   }
-  void set_ended_views(JobsPort::FindEndedViews find) { port_.set_ended_views(std::move(find)); }
+  void set_failures(JobsPort::Failures failures) { port_.set_failures(std::move(failures)); }
   // Before the first Tick.
   void set_byte_rates(jobs::OutputPacer::Rates rates) { byte_rates_ = std::move(rates); }
 

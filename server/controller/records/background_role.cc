@@ -65,29 +65,40 @@ void BackgroundRole::Tick() {
   } else if (!pinned_at_zero_) {
     pinned_at_zero_ = group_->timestamps().Now();
   }
-  if (machines_.cluster->identity().version >= kBackgroundRecordClusterVersion) RecordFailures();
+  // The commands are idempotent, and a later tick repeats one that was lost.
+  for (const internal::v1::FailedJob& job : UnrecordedFailures()) {
+    internal::v1::BackgroundCommand command;
+    *command.mutable_failed_job() = job;
+    Propose(command, [](const absl::Status&) {});
+  }
 }
 
 void BackgroundRole::NoteWanted(Timestamp safe_point) { wanted_ = std::max(wanted_, safe_point); }
 
-// The job history is bounded, so a failure, and its replacement, must be recorded to outlast it.
-// The commands are idempotent, and a later call repeats one that was lost.
-void BackgroundRole::RecordFailures() {
+std::vector<internal::v1::FailedJob> BackgroundRole::UnrecordedFailures() const {
+  std::vector<internal::v1::FailedJob> unrecorded;
+  const uint32_t version = machines_.cluster->identity().version;
+  if (version < kBackgroundRecordClusterVersion) return unrecorded;
   int recorded = machines_.background->record().failed_jobs_size();
   for (const internal::v1::FailedJob& job : FailedJobs()) {
-    internal::v1::BackgroundCommand command;
     if (IsReplaced(job)) {
-      command.mutable_failed_job()->set_job_id(job.job_id());
-      command.mutable_failed_job()->set_dismissed(true);
+      internal::v1::FailedJob& dismissal = unrecorded.emplace_back();
+      dismissal.set_job_id(job.job_id());
+      dismissal.set_prefix(job.prefix());
+      dismissal.set_dismissed(true);
     } else if (machines_.background->FindJob(jobs::JobId(job.job_id())) == nullptr &&
-               recorded < kFailedJobsRecordedMax) {
-      *command.mutable_failed_job() = job;
-      if (machines_.cluster->identity().version < kJobRecoveryClusterVersion)
-        command.mutable_failed_job()->clear_published();
-      ++recorded;
+               recorded++ < kFailedJobsRecordedMax) {
+      unrecorded.push_back(job);
+      if (version < kJobRecoveryClusterVersion) unrecorded.back().clear_published();
     }
-    if (command.has_failed_job()) Propose(command, [](const absl::Status&) {});
   }
+  return unrecorded;
+}
+
+bool BackgroundRole::HasUnrecordedFailure(const std::string& prefix) const {
+  const std::vector<internal::v1::FailedJob> unrecorded = UnrecordedFailures();
+  return std::any_of(unrecorded.begin(), unrecorded.end(),
+                     [&prefix](const auto& job) { return job.prefix() == prefix; });
 }
 
 void BackgroundRole::Propose(const internal::v1::BackgroundCommand& command,

@@ -42,7 +42,9 @@ class BackgroundRole : public LeaderRole {
   bool HasFailed(jobs::JobId id) const;
   // Stops reporting the job, and responds as CancelJob does. Requires: HasFailed(id).
   void DismissJob(jobs::JobId id, const StoreDone& done);
+  // These two implement the functions of jobs::Port that have the same names.
   std::vector<jobs::EndedView> EndedViews() const;
+  bool HasUnrecordedFailure(const std::string& prefix) const;
   health::BackgroundView View() const;
 
  private:
@@ -50,7 +52,8 @@ class BackgroundRole : public LeaderRole {
   std::vector<internal::v1::FailedJob> FailedJobs() const;
   // Whether a later continuous job has the same prefix, and has replaced the job's rows if any.
   bool IsReplaced(const internal::v1::FailedJob& job) const;
-  void RecordFailures();
+  // The job history is bounded, so a failure, and its replacement, must be recorded to outlast it.
+  std::vector<internal::v1::FailedJob> UnrecordedFailures() const;
   void Propose(const internal::v1::BackgroundCommand& command, const MachineLog::Done& done);
 
   Loop* const loop_;
