@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/archive/cipher.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 
@@ -57,8 +58,7 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes, const std::strin
   if (!envelope.ok() || (!IsEncrypted(*envelope) && envelope->sealed().empty())) return envelope;
   absl::StatusOr<std::string> key = keys->Unwrap(envelope->wrapped_key());
   if (!key.ok()) {
-    return absl::Status(key.status().code(),
-                        absl::StrCat(path, " cannot be decrypted: ", key.status().message()));
+    return WithPrefix(key.status(), path, " cannot be decrypted: ");
   }
   std::optional<std::string> plain = Decrypt(*key, kManifestContext, envelope->sealed());
   Manifest manifest;

@@ -1,7 +1,7 @@
 #include "proto/archive/marker.h"
 
-#include "absl/strings/str_cat.h"
 #include "proto/archive/cipher.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
 
@@ -34,10 +34,9 @@ absl::Status CheckMarkerKey(const Archive& archive, const Marker& marker) {
   if (marker.wrapped_key().empty()) return absl::OkStatus();
   absl::Status status = archive.keys->Unwrap(marker.wrapped_key()).status();
   if (status.ok()) return status;
-  return {
-      status.code(),
-      absl::StrCat(archive.objects->PathOf(""), " cannot be decrypted: ", status.message(),
-                   "; add that key again until kvctl backup rekey has run, or use another prefix")};
+  return WithMessage(
+      status, archive.objects->PathOf(""), " cannot be decrypted: ", status.message(),
+      "; add that key again until kvctl backup rekey has run, or use another prefix");
 }
 
 }  // namespace kvd::backup

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/files.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/durable_file.h"
@@ -102,8 +103,7 @@ absl::Status DataDirectory::Load() {
   }
   auto identity = ParseIdentity(text);
   if (!identity.ok()) {
-    return absl::Status(identity.status().code(),
-                        absl::StrCat("--data-dir ", path_, ": ", identity.status().message()));
+    return WithPrefix(identity.status(), "--data-dir ", path_, ": ");
   }
   identity_ = *identity;
   return absl::OkStatus();

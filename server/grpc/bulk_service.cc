@@ -28,9 +28,9 @@ BulkRequest BulkRequestOf(const Peer& peer) {
 // A group refuses rows slightly before its disk counts as low, which would end the undo window.
 absl::Status WithSpaceAdvice(const absl::Status& status) {
   if (InfoOf(status).kind != ErrorKind::kDiskFull) return status;
-  return WithMessage(status, absl::StrCat(status.message(),
-                                          " (deleted ranges keep their space during the "
-                                          "undo window: see the setting undo-window-s)"));
+  return WithSuffix(status,
+                    " (deleted ranges keep their space during the "
+                    "undo window: see the setting undo-window-s)");
 }
 
 }  // namespace

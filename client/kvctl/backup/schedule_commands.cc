@@ -9,6 +9,7 @@
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/archive/target_url.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/units/duration.h"
 #include "proto/foundation/units/size.h"
 
@@ -128,9 +129,8 @@ void RunBackupSchedule(const Context& context, const ScheduleWords& words) {
   if (!changes) OrFail(checked.status());
   OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
   if (!checked.ok()) {
-    throw Failure{{checked.status().code(),
-                   absl::StrCat("the schedule is changed, but the check of its target has failed: ",
-                                checked.status().message())}};
+    throw Failure{WithPrefix(checked.status(),
+                             "the schedule is changed, but the check of its target has failed: ")};
   }
   WarnOfCheck(*checked);
   if (!existing || existing->schedule().keep_s() != request.set().keep_s())
@@ -177,9 +177,8 @@ void RunBackupResume(const Context& context, const std::string& from, const std:
                         TimestampFromMillis((2 * schedule.every_s() + 10) * 1000).value());
   auto checked = backup::CheckTargetOnAllStores(tasks, to, claim);
   if (!checked.ok()) {
-    throw Failure{{checked.status().code(),
-                   absl::StrCat(checked.status().message(), "; the schedule is unchanged",
-                                to == from ? ". --to moves it to another target" : "")}};
+    throw Failure{WithSuffix(checked.status(), "; the schedule is unchanged",
+                             to == from ? ". --to moves it to another target" : "")};
   }
   OrFail(tasks->stores()->Call(&v1::Backups::Stub::ChangeSchedule, request));
   WarnOfCheck(*checked);

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "client/kvctl/common/controller_calls.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -36,9 +36,7 @@ void ShowConfig(Context& context, const ConfigPart& part) {
       std::vector<std::string> words = {"--hex",  "config",
                                         "show",   std::to_string(request.config()),
                                         "--from", absl::BytesToHexString(request.next_key())};
-      throw Failure{absl::Status(page.status().code(),
-                                 absl::StrCat(std::string(page.status().message()),
-                                              "; to continue: ", context.Command(words)))};
+      throw Failure{WithSuffix(page.status(), "; to continue: ", context.Command(words))};
     }
     if (!page.ok()) throw Failure{page.status()};
     if (!part.loads && first && !context.json()) std::cout << "config " << page->config() << "\n";

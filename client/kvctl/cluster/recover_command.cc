@@ -8,6 +8,7 @@
 #include "client/kvctl/common/ask_stores.h"
 #include "client/kvctl/common/controller_calls.h"
 #include "client/kvctl/text/cluster/recover_plan.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -42,8 +43,7 @@ RecoveryPlan Plan(Context& context) {
   // The plan would count a store that refuses the caller as lost.
   for (const auto& [store, answer] : answers) {
     if (!IsRefusal(answer.status())) continue;
-    throw Failure{absl::Status(answer.status().code(),
-                               absl::StrCat("store ", store, ": ", answer.status().message()))};
+    throw Failure{WithPrefix(answer.status(), "store ", store, ": ")};
   }
   v1::ListGroupsResponse known = KnownGroups(context);
   std::set<uint64_t> groups;

@@ -10,6 +10,7 @@
 #include "client/kvctl/jobs/job_tables.h"
 #include "client/kvctl/text/job_spec.h"
 #include "proto/foundation/base/files.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -52,9 +53,7 @@ std::vector<v1::JobSpec> JobOptions::Chain(const Context& context) const {
   std::vector<v1::JobSpec> chain;
   for (const std::string& part : parts) {
     auto spec = ParseSpec(part, read);
-    if (!spec.ok())
-      throw Failure{
-          absl::Status(spec.status().code(), absl::StrCat(file_, ": ", spec.status().message()))};
+    if (!spec.ok()) throw Failure{WithPrefix(spec.status(), file_, ": ")};
     JobOptions own = *this;
     if (!chain.empty()) {
       own.inputs_.clear();

@@ -4,9 +4,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/job_spec.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -156,8 +156,7 @@ void JobOptions::SetCode(v1::JobSpec* spec) const {
     if (text.empty()) return;
     absl::Status status = ParseCode(text, ReadWhole, code());
     if (!status.ok()) {
-      throw Failure{
-          absl::Status(status.code(), absl::StrCat(flag, ": ", std::string(status.message())))};
+      throw Failure{WithPrefix(status, flag, ": ")};
     }
   };
   if (!python_.empty()) OrFail(SetPythonFile(python_, ReadWhole, spec));

@@ -9,6 +9,7 @@
 #include "client/kvctl/jobs/job_interrupt.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_text.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -103,9 +104,7 @@ void LookForSlowCode(const Context& context, uint64_t job, const std::future<voi
 absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec) {
   auto response = client->Submit(spec);
   if (!client::IsPassing(response.status())) return response;
-  return absl::Status(response.status().code(),
-                      absl::StrCat(response.status().message(),
-                                   "; to check whether the job was submitted: kvctl job list"));
+  return WithSuffix(response.status(), "; to check whether the job was submitted: kvctl job list");
 }
 
 v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint64_t job,
@@ -139,9 +138,7 @@ v1::JobStatus AwaitJob(const Context& context, client::JobsClient* client, uint6
         "job ", job, " keeps its output up to date; stop it with: kvctl job cancel ", job));
   if (last.ok()) return *std::move(last);
   if (absl::IsNotFound(last.status())) throw Failure{last.status()};
-  throw Failure{
-      absl::Status(last.status().code(), absl::StrCat(std::string(last.status().message()),
-                                                      context.json() ? "; " : "\n", GoesOn(job)))};
+  throw Failure{WithSuffix(last.status(), context.json() ? "; " : "\n", GoesOn(job))};
 }
 
 int ExitCodeOf(const v1::JobStatus& job) {

@@ -14,6 +14,7 @@
 #include "client/kvctl/text/sql_rows.h"
 #include "client/kvctl/text/sql_text.h"
 #include "client/lib/sql/statement.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -102,9 +103,8 @@ class SqlCommand {
   [[noreturn]] void Fail(const absl::Status& status, int exit_code = 0) const {
     if (context_.json()) throw Failure{status, exit_code};
     const std::string message(status.message());
-    throw Failure{
-        absl::Status(status.code(), EscapeControls(message) + MarkPosition(statement_, message)),
-        exit_code};
+    throw Failure{WithMessage(status, EscapeControls(message) + MarkPosition(statement_, message)),
+                  exit_code};
   }
 
   void Explain(const v1::JobSpec& spec) {

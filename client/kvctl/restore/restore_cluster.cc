@@ -14,6 +14,7 @@
 #include "client/tools/backup/cluster_records.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "kvd/v1/monitor.grpc.pb.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/error.h"
 
 namespace kvd::kvctl {
@@ -146,9 +147,8 @@ void FinishClusterRestore(const Context& context, const backup::RestoreRecord& r
   auto done = AwaitStoreRestore(&stores, request, /*cancel=*/nullptr);
   if (InfoOf(done.status()).kind == ErrorKind::kOutcomeUnknown) OrFail(done.status());
   if (!done.ok())
-    throw Failure{{done.status().code(),
-                   absl::StrCat(done.status().message(),
-                                "; the restore is incomplete: run it again with --replace")}};
+    throw Failure{
+        WithSuffix(done.status(), "; the restore is incomplete: run it again with --replace")};
   const backup::RestoreResult loaded = backup::ResultOf(*done);
   summary.versions += loaded.committed.rows + loaded.ended;
   summary.result.ended += loaded.ended;

@@ -7,6 +7,7 @@
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/text/format.h"
 #include "client/tools/backup/cluster_records.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::kvctl {
@@ -67,8 +68,8 @@ void RestoreOnlyRecords(const Context& context, const backup::Manifest& manifest
   for (const backup::RecordChange& change : plan.changes) {
     absl::Status status = dry_run ? absl::OkStatus() : backup::ApplyRecordChange(change, &stores);
     if (!status.ok()) {
-      throw Failure{{status.code(), absl::StrCat(change.description, ": ", status.message(),
-                                                 "; the restore is incomplete: run it again")}};
+      throw Failure{WithMessage(status, change.description, ": ", status.message(),
+                                "; the restore is incomplete: run it again")};
     }
     quoted.push_back(JsonText(change.description));
     if (!context.json()) std::cout << Escape(change.description) << "\n";

@@ -12,6 +12,7 @@
 #include "client/kvctl/transfer/presplit.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/rows/batch_writer.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -51,8 +52,7 @@ absl::Status AtomicImport::Finish(const absl::Status& input) {
   if (status.ok()) return status;
   if (IsOutcomeUnknown(status)) return status;
   if (ImportInterruptNote::cancelled()) (void)std::raise(SIGINT);
-  return {status.code(), absl::StrCat(status.message(), partial_ ? "; some records may be stored"
-                                                                 : "; no record is stored")};
+  return WithSuffix(status, partial_ ? "; some records may be stored" : "; no record is stored");
 }
 
 absl::Status AtomicImport::Commit() {

@@ -15,6 +15,7 @@
 #include "client/tools/etcd_import/keyspaces.h"
 #include "client/tools/etcd_import/live_copy.h"
 #include "client/tools/etcd_import/snapshots.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/names/host_port.h"
 #include "proto/types/etcd_keyspace.h"
 
@@ -174,8 +175,7 @@ void RunEtcdImport(Context& context, const EtcdImportWords& words) {
   if (!keys.ok() && (done.keys + done.changes > 0 || done.keys_removed > 0)) {
     std::string state = done.copied ? absl::StrCat("the changes up to revision ", done.revision)
                                     : "only a part of the keys";
-    throw Failure{
-        {keys.status().code(), absl::StrCat(keys.status().message(), " (kvd has ", state, ")")}};
+    throw Failure{WithSuffix(keys.status(), " (kvd has ", state, ")")};
   }
   OrFail(keys.status());
   if (context.json()) {

@@ -7,6 +7,7 @@
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/lib/kv/leased_rows.h"
 #include "client/tools/tables/descriptors.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
 
@@ -116,7 +117,7 @@ class Exporter {
       absl::StrAppend(&message, "; to resume: ", GoOn());
     }
     progress_.Clear();
-    throw Failure{absl::Status(status.code(), message), exit_code};
+    throw Failure{WithMessage(status, message), exit_code};
   }
 
   std::string GoOn() const {

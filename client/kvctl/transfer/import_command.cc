@@ -15,6 +15,7 @@
 #include "client/tools/file_import/loader.h"
 #include "client/tools/file_import/paths.h"
 #include "client/tools/types/declarations.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -78,8 +79,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
     auto bytes = OpenImported(context, path);
     if (!bytes.ok()) return bytes.status();
     auto file = files::RecordFile::Open(source.name, *std::move(bytes), args.hints);
-    if (!file.ok())
-      return {file.status().code(), absl::StrCat(path, ": ", file.status().message())};
+    if (!file.ok()) return WithPrefix(file.status(), path, ": ");
     if (std::exchange(told, Describe(file->shape())) != told)
       args.load.note(absl::StrCat(Escape(path), ": ", told));
     for (const std::string& note : file->shape().notes)

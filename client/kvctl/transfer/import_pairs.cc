@@ -17,6 +17,7 @@
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/seen_keys.h"
 #include "client/tools/tables/table_transfer.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::kvctl {
@@ -54,9 +55,7 @@ class FileImport {
     absl::Status status = ChooseMode();
     if (status.ok()) status = Send(text, &progress);
     absl::Status sent = importer_.Wait();
-    if (!sent.ok())
-      status =
-          absl::Status(sent.code(), absl::StrCat(args_.file, ":", std::string(sent.message())));
+    if (!sent.ok()) status = WithPrefix(sent, args_.file, ":");
     if (atomic_) {
       progress.Clear();
       status = atomic_->Finish(status);
@@ -195,8 +194,7 @@ class FileImport {
   absl::Status Collect(const TransferRecord& record) {
     absl::Status status = atomic_->change().Put(record.key, record.value, record.expires_ms);
     if (!status.ok()) {
-      return {status.code(), absl::StrCat(args_.file, ":", line_ + 1, ": key ",
-                                          Printable(record.key), ": ", status.message())};
+      return WithPrefix(status, args_.file, ":", line_ + 1, ": key ", Printable(record.key), ": ");
     }
     ++records_;
     return status;
@@ -228,7 +226,7 @@ class FileImport {
                              "; import the file again"));
     }
     if (atomic_ && IsOutcomeUnknown(status)) throw Failure{status};
-    throw Failure{absl::Status(status.code(), message), read_error_ ? kFileFailed : 0};
+    throw Failure{WithMessage(status, message), read_error_ ? kFileFailed : 0};
   }
 
   Context& context_;

@@ -1,7 +1,7 @@
 #include "client/kvctl/transfer/importer.h"
 
-#include "absl/strings/str_cat.h"
 #include "client/kvctl/text/format.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -33,9 +33,8 @@ void Importer::Ended(uint64_t line, const std::string& key, const absl::Status& 
     ++acknowledged_;
   } else if (failure_.ok()) {
     std::string shown = Escape(key.substr(0, kShownBytesMax));
-    failure_ = absl::Status(status.code(), absl::StrCat(line + 1, ": key ", shown,
-                                                        key.size() > kShownBytesMax ? "..." : "",
-                                                        ": ", std::string(status.message())));
+    failure_ = WithPrefix(status, line + 1, ": key ", shown,
+                          key.size() > kShownBytesMax ? "..." : "", ": ");
   }
   ++ended_;
   changed_.NotifyAll();

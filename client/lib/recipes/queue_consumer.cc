@@ -165,10 +165,8 @@ absl::Status QueueConsumer::RetryAbandoned(const StoredItem& item) {
   absl::Status postponed =
       RequeueIfAbandoned(item.position, {.max_attempts = 0, .retry_delay = kPostponed});
   if (!postponed.ok()) return postponed;
-  return WithMessage(status,
-                     absl::StrCat("the dead-letter queue ", Printable(retries_->dead_letter),
-                                  " has refused an item, which is retried in ", kPostponed.count(),
-                                  " s: ", status.message()));
+  return WithPrefix(status, "the dead-letter queue ", Printable(retries_->dead_letter),
+                    " has refused an item, which is retried in ", kPostponed.count(), " s: ");
 }
 
 absl::Status QueueConsumer::RequeueIfAbandoned(const std::string& position,

@@ -6,6 +6,7 @@
 #include "client/lib/kv/security.h"
 #include "client/lib/sql/row_parser.h"
 #include "client/lib/sql/statement.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd {
 namespace client {
@@ -97,8 +98,7 @@ class SqlImpl : public Sql {
     if (!job.ok()) return job.status();
     auto result = Wait(*job, {});
     if (!IsPassing(result.status())) return result;
-    return absl::Status(result.status().code(),
-                        absl::StrCat(result.status().message(), "; job ", *job, " continues"));
+    return WithSuffix(result.status(), "; job ", *job, " continues");
   }
 
   absl::StatusOr<uint64_t> Submit(std::string_view statement, const SqlOptions& options) override {

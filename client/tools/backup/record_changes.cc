@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 
@@ -281,7 +282,7 @@ absl::StatusOr<RecordPlan> PlanRecordChanges(const Manifest& manifest, const Liv
                                              const std::string& advice) {
   absl::StatusOr<RecordPlan> plan = RecordPlanner(manifest, live, selection).Run();
   if (plan.ok()) return plan;
-  return absl::Status(plan.status().code(), absl::StrCat(plan.status().message(), advice));
+  return WithSuffix(plan.status(), advice);
 }
 
 }  // namespace kvd::backup

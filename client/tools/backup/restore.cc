@@ -15,6 +15,7 @@
 #include "proto/archive/frame_reader.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/lease_records.h"
@@ -198,9 +199,7 @@ class Restoration {
   }
 
   static absl::Status Incomplete(const absl::Status& cause) {
-    return absl::Status(
-        cause.code(),
-        absl::StrCat(cause.message(), "; the restore is incomplete: run it again with --replace"));
+    return WithSuffix(cause, "; the restore is incomplete: run it again with --replace");
   }
 
   absl::Status CheckRangeIsEmpty() {

@@ -75,8 +75,4 @@ grpc::Status CallUnary(const Channel& channel, const std::string& method, const 
   return {grpc::StatusCode::INTERNAL, absl::StrCat(method, " returned ", responses, " responses")};
 }
 
-absl::Status Prefixed(const std::string& prefix, const absl::Status& status) {
-  return {status.code(), absl::StrCat(prefix, status.message())};
-}
-
 }  // namespace kvd::etcd_import

@@ -51,7 +51,4 @@ class GenericCall {
 grpc::Status CallUnary(const Channel& channel, const std::string& method, const Metadata& metadata,
                        Clock::time_point deadline, const Message& request, Message* response);
 
-// `status` with a text before its message.
-absl::Status Prefixed(const std::string& prefix, const absl::Status& status);
-
 }  // namespace kvd::etcd_import

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "etcd/lease.pb.h"
+#include "proto/foundation/base/status_message.h"
 
 namespace kvd::etcd_import {
 namespace {
@@ -92,7 +93,7 @@ absl::Status LeaseRenewer::Renew(const std::vector<int64_t>& ids, Clock::time_po
       return grpc::Status::OK;
     };
     absl::Status status = stores_.Try(attempt, std::max(deadline, stores_.Deadline()));
-    if (!status.ok()) return Prefixed("cannot renew leases: ", status);
+    if (!status.ok()) return WithPrefix(status, "cannot renew leases: ");
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include "client/tools/etcd_import/target.h"
 #include "etcd/auth.pb.h"
 #include "etcd/lease.pb.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/names/host_port.h"
 #include "proto/foundation/tls/pem.h"
 
@@ -58,9 +59,9 @@ absl::StatusOr<Endpoints> ParseEndpoints(const SourceOptions& options) {
     if (absl::ConsumePrefix(&text, "http://")) plain = true;
     absl::StatusOr<HostPort> address = ParseHostPort(std::string(absl::StripSuffix(text, "/")));
     if (!address.ok()) {
-      return Prefixed(
-          absl::StrCat(options.endpoints, " is neither a file nor a list of endpoints: "),
-          address.status());
+      return WithPrefix(
+          address.status(),
+          absl::StrCat(options.endpoints, " is neither a file nor a list of endpoints: "));
     }
     endpoints.addresses.push_back(address->ToString());
   }
@@ -108,7 +109,7 @@ absl::Status Source::CallAsIs(const std::string& method, const Message& request,
       open_ ? members_.Try(attempt, std::max(members_.Deadline(), Clock::now() + kOutageMax),
                            {.takes = kBulkCallMax})
             : members_.Try(attempt, members_.Deadline());
-  return Prefixed("the source: ", status);
+  return WithPrefix(status, "the source: ");
 }
 
 absl::Status Source::LogIn() {

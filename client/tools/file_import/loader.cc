@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "client/tools/file_import/json.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/key_range.h"
 
@@ -218,13 +219,11 @@ absl::Status Loader::Finish(absl::Status status) {
   status.Update(ended);
   if (status.ok() || records_ == 0) return status;
   if (partial || !ended.ok()) {
-    return {status.code(), absl::StrCat(status.message(), "; up to ", records_,
-                                        " records are stored: import again with --replace")};
+    return WithSuffix(status, "; up to ", records_,
+                      " records are stored: import again with --replace");
   }
-  return {
-      status.code(),
-      absl::StrCat(status.message(), "; the ", records_,
-                   " records of the files before it are stored, and no later file is imported")};
+  return WithSuffix(status, "; the ", records_,
+                    " records of the files before it are stored, and no later file is imported");
 }
 
 void Loader::MakeNumberedKey(const std::string& name, uint64_t number) {
@@ -316,7 +315,7 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
   absl::Status status = Align(source, &shape);
   if (status.ok())
     status = more || !shape.columns.empty() ? Prepare(source, shape) : ReplaceByNothing(name);
-  if (!status.ok()) return {status.code(), absl::StrCat(path, ": ", status.message())};
+  if (!status.ok()) return WithPrefix(status, path, ": ");
   for (; more; more = status.ok() && file->Next(&record)) {
     if (alignment_ && record.fault.empty()) {
       alignment_->Apply(&record.cells, &record.quoted);
@@ -347,8 +346,8 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
   // The mark moves to the next file only when all rows of this one are stored.
   if (status.ok() && table_.marked()) status = Flush();
   if (status.ok()) loading_ = false;
-  return {status.code(), absl::StrCat(path, ": ", status.message(),
-                                      "; the import stopped after line ", file->lines())};
+  return WithMessage(status, path, ": ", status.message(), "; the import stopped after line ",
+                     file->lines());
 }
 
 }  // namespace kvd::files

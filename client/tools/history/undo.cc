@@ -11,6 +11,7 @@
 #include "client/tools/history/undo_tables.h"
 #include "client/tools/rows/batch_writer.h"
 #include "client/tools/tables/table_transfer.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
 
@@ -41,11 +42,8 @@ class Reversion {
     }
     if (status.ok()) return result_;
     if (result_.first_write == 0) return status;
-    return absl::Status(
-        status.code(),
-        absl::StrCat(status.message(), "; the undo is incomplete: run it again ", "with --to ",
-                     options_.to,
-                     options_.until != 0 ? absl::StrCat(" --until ", options_.until) : ""));
+    return WithSuffix(status, "; the undo is incomplete: run it again ", "with --to ", options_.to,
+                      options_.until != 0 ? absl::StrCat(" --until ", options_.until) : "");
   }
 
  private:

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
@@ -132,9 +133,8 @@ absl::StatusOr<std::optional<TableDescriptor>> ReadDescriptor(Client* client,
                                                               const std::string& prefix) {
   auto stored = ReadStoredTable(client, prefix);
   if (stored.ok()) return std::move(stored->descriptor);
-  return absl::Status(stored.status().code(),
-                      absl::StrCat("the table descriptor ", Printable(DescriptorKey(prefix)),
-                                   " cannot be read: ", stored.status().message()));
+  return WithPrefix(stored.status(), "the table descriptor ", Printable(DescriptorKey(prefix)),
+                    " cannot be read: ");
 }
 
 absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange& range,
@@ -189,8 +189,7 @@ absl::Status UpdateDescriptor(Client* client, const std::string& prefix,
     absl::Status status =
         updated.ok() ? absl::AbortedError("other clients keep changing it") : updated.status();
     if (!absl::IsAborted(status) || std::chrono::steady_clock::now() > deadline) {
-      return {status.code(), absl::StrCat("the table descriptor ", Printable(key),
-                                          " cannot be written: ", status.message())};
+      return WithPrefix(status, "the table descriptor ", Printable(key), " cannot be written: ");
     }
     if (!updated.ok()) std::this_thread::sleep_for(kLockPollInterval);
   }

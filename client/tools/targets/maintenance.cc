@@ -10,6 +10,7 @@
 #include "proto/archive/frame_reader.h"
 #include "proto/archive/marker.h"
 #include "proto/archive/parallel.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/mutex.h"
 
 namespace kvd::backup {
@@ -176,8 +177,8 @@ absl::StatusOr<RekeyCounts> Rekey(const Archive& archive) {
   }
   defect.Update(RekeyMarker(archive));
   if (!defect.ok()) {
-    return absl::Status(defect.code(), absl::StrCat(defect.message(), "; the ", rekeyed + current,
-                                                    " readable manifests have the first key now"));
+    return WithSuffix(defect, "; the ", rekeyed + current,
+                      " readable manifests have the first key now");
   }
   return RekeyCounts{rekeyed, current, unencrypted};
 }

@@ -2,15 +2,28 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 
 namespace kvd {
 
-// Keeps the code and the payloads, from which callers tell how to react.
-inline absl::Status WithMessage(const absl::Status& error, absl::string_view message) {
-  absl::Status changed(error.code(), message);
+// Replaces the message by the concatenated parts. Keeps the code, the reason and the detail, which
+// determine how callers react.
+template <class... Parts>
+absl::Status WithMessage(const absl::Status& error, const Parts&... parts) {
+  absl::Status changed(error.code(), absl::StrCat(parts...));
   error.ForEachPayload(
       [&](absl::string_view url, const absl::Cord& payload) { changed.SetPayload(url, payload); });
   return changed;
+}
+
+// Both return OK for OK.
+template <class... Parts>
+absl::Status WithPrefix(const absl::Status& error, const Parts&... parts) {
+  return WithMessage(error, parts..., error.message());
+}
+template <class... Parts>
+absl::Status WithSuffix(const absl::Status& error, const Parts&... parts) {
+  return WithMessage(error, error.message(), parts...);
 }
 
 }  // namespace kvd

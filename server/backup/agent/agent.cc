@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/archive/target_url.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/backup/agent/load_task.h"
@@ -34,9 +35,9 @@ Agent::~Agent() {
 }
 
 absl::Status Agent::WithStore(const absl::Status& status) const {
-  return {
-      absl::IsCancelled(status) ? absl::StatusCode::kUnavailable : status.code(),
-      absl::StrCat(ToUtf8(FromAbsl(status.message())), " (at store ", sources_.store.value(), ")")};
+  return WithMessage(absl::IsCancelled(status) ? absl::UnavailableError("") : status,
+                     ToUtf8(FromAbsl(status.message())), " (at store ", sources_.store.value(),
+                     ")");
 }
 
 absl::StatusOr<std::shared_ptr<Task>> Agent::MakeTask(TaskRequest request) {

@@ -55,8 +55,8 @@ absl::Status ClipRange(const std::string& field, const std::string& previous_end
 absl::Status WithUndoAdvice(const absl::Status& full, const shardctrler::State& cluster) {
   uint64_t window = cluster.settings()[shardctrler::Setting::kUndoWindowSeconds];
   if (window == 0) return full;
-  return WithMessage(full, absl::StrCat(full.message(), " (deleted ranges keep their space for ",
-                                        window, " s: see the setting undo-window-s)"));
+  return WithSuffix(full, " (deleted ranges keep their space for ", window,
+                    " s: see the setting undo-window-s)");
 }
 
 // Assumes that the rows spread evenly over the groups. A replica holds them twice until it has

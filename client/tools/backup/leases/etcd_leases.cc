@@ -10,6 +10,7 @@
 #include "etcd/import.pb.h"
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
@@ -140,7 +141,7 @@ absl::StatusOr<uint64_t> EtcdLeases::WriteShare(const std::vector<const Held::va
       ++ended;
     } else if (!status.ok()) {
       *next = keys.size();
-      return etcd_import::Prefixed("key " + Printable(key) + ": ", status);
+      return WithPrefix(status, "key " + Printable(key) + ": ");
     }
   }
   return ended;
