@@ -14,6 +14,7 @@
 #include "client/kvctl/text/format.h"
 #include "proto/foundation/cli/help_layout.h"
 #include "proto/foundation/version/version.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -86,7 +87,7 @@ void Tell(const Context& context, const Failure& failure) {
   std::string message(failure.status.message());
   if (message.empty() && absl::IsUnimplemented(failure.status))
     message = "the store runs a release that does not support this command: upgrade all stores";
-  if (client::IsPassing(failure.status) && context.has_connected() && !context.addresses.empty()) {
+  if (ShouldChangeStore(failure.status) && context.has_connected() && !context.addresses.empty()) {
     std::string cause = FindTlsMismatch(context.addresses[0], context.tls_dir);
     if (!cause.empty()) message = absl::StrCat(cause, " (", message, ")");
   }

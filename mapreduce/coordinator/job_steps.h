@@ -40,7 +40,7 @@ class JobSteps {
           BackOff(id, answer.status());
           // A retry would fail too: on a full disk, the job's own files may take most of the space.
           if (absl::IsInvalidArgument(answer.status()) ||
-              InfoOf(answer.status()).kind == ErrorKind::kDiskFull) {
+              ReasonOf(answer.status()) == ErrorReason::kDiskFull) {
             EndJob(id, JobState::kFailed, step.error);
           }
         });

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
+#include "proto/types/error.h"
 
 namespace kvd::backup {
 
@@ -45,11 +45,9 @@ class ObjectStore {
   virtual std::string PathOf(const std::string& name) const = 0;
 };
 
-// Whether a read has failed because a lifecycle rule has moved the object to an archive class. Only
-// the code and the message of an error reach kvctl.
+// Whether a read has failed because a lifecycle rule has moved the object to an archive class.
 inline bool IsArchived(const absl::Status& error) {
-  return absl::IsFailedPrecondition(error) &&
-         absl::StrContains(error.message(), ": HTTP 403 InvalidObjectState");
+  return ReasonOf(error) == ErrorReason::kArchived;
 }
 
 }  // namespace kvd::backup

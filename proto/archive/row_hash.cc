@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/released_errors.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::backup {
@@ -38,12 +39,6 @@ void AddHash(const Hash& rows, Hash* sum) {
   sum->set_rows(sum->rows() + rows.rows());
 }
 
-constexpr char kHashDiffers[] = " differs between the backup (";
-
-bool IsHashDifference(std::string_view message) {
-  return message.find(kHashDiffers) != message.npos;
-}
-
 absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const Hash& of_chain,
                            const Hash& of_cluster) {
   if (of_chain.high() == of_cluster.high() && of_chain.low() == of_cluster.low() &&
@@ -53,7 +48,7 @@ absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const H
       absl::StrCat("the hash of the range from ",
                    keys.start().empty() ? "the first key" : Printable(keys.start()), " to ",
                    keys.end().empty() ? "the last key" : Printable(keys.end()), " as of ",
-                   TimeText(Timestamp(timestamp)), kHashDiffers, of_chain.rows(),
+                   TimeText(Timestamp(timestamp)), kHashDifferenceText, of_chain.rows(),
                    " keys) and the cluster (", of_cluster.rows(), " keys)"));
 }
 

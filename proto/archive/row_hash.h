@@ -36,7 +36,5 @@ void AddHash(const Hash& rows, Hash* sum);
 // DATA_LOSS, which names the range, unless the hashes of the chain and of the cluster are equal.
 absl::Status CompareHashes(const v1::KeyRange& keys, uint64_t timestamp, const Hash& of_chain,
                            const Hash& of_cluster);
-// Whether the message is that of such an error.
-bool IsHashDifference(std::string_view message);
 
 }  // namespace kvd::backup

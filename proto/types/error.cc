@@ -1,17 +1,32 @@
 #include "proto/types/error.h"
 
+#include <utility>
+
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "kvd/v1/common.pb.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/released_errors.h"
 
 namespace kvd {
 namespace {
 
+// The detail has this type in google.protobuf.Any, and is a payload of the same name.
+constexpr char kErrorDetailUrl[] = "type.googleapis.com/kvd.v1.ErrorDetail";
+constexpr char kErrorReasonUrl[] = "kvd/reason";  // a payload with the reason's name
+static_assert(static_cast<int>(ErrorReason::kArchived) == v1::Status::Reason_MAX);
+
 absl::Status With(absl::Status status, const v1::ErrorDetail& detail) {
   status.SetPayload(kErrorDetailUrl, absl::Cord(detail.SerializeAsString()));
-  return status;
+  return WithReason(std::move(status), static_cast<ErrorReason>(detail.detail_case()));
+}
+
+v1::ErrorDetail DetailOf(const absl::Status& status) {
+  v1::ErrorDetail detail;
+  auto payload = status.GetPayload(kErrorDetailUrl);
+  if (payload.has_value() && !detail.ParseFromString(std::string(*payload))) detail.Clear();
+  return detail;
 }
 
 }  // namespace
@@ -136,51 +151,62 @@ absl::Status ShardMovedError(std::string_view why, const ErrorInfo& now) {
   return With(absl::UnavailableError(ToAbsl(why)), detail);
 }
 
-ErrorInfo InfoOf(const absl::Status& status) {
-  ErrorInfo info;
-  auto payload = status.GetPayload(kErrorDetailUrl);
-  if (!payload.has_value()) return info;
+absl::Status QuotaError(std::string_view why) {
+  return WithReason(absl::ResourceExhaustedError(ToAbsl(why)), ErrorReason::kQuotaExceeded);
+}
+
+absl::Status UnsupportedError(std::string_view why) {
+  return WithReason(absl::InvalidArgumentError(ToAbsl(why)), ErrorReason::kUnsupported);
+}
+
+absl::Status HistoryLimitError(std::string_view why, std::string_view field, Timestamp oldest,
+                               Timestamp asked) {
   v1::ErrorDetail detail;
-  if (!detail.ParseFromString(std::string(*payload))) return info;
-  switch (detail.detail_case()) {
-    case v1::ErrorDetail::kNotLeader:
-      info.kind = ErrorKind::kNotLeader;
-      info.group = GroupId(detail.not_leader().group_id());
-      info.leader = StoreId(detail.not_leader().leader_store_id());
-      info.leader_address = detail.not_leader().leader_address();
-      info.retry_after_ms = detail.not_leader().retry_after_ms();
-      break;
-    case v1::ErrorDetail::kShardMoved:
-      info.kind = ErrorKind::kShardMoved;
-      info.shard = ShardId(detail.shard_moved().shard().shard_id());
-      info.epoch = Epoch(detail.shard_moved().shard().epoch());
-      info.group = GroupId(detail.shard_moved().shard().group_id());
-      info.leader_address = detail.shard_moved().leader_address();
-      break;
-    case v1::ErrorDetail::kSessionExpired:
-      info.kind = ErrorKind::kSessionExpired;
-      info.safe_point = Timestamp(detail.session_expired().safe_point());
-      info.fresh_token = Timestamp(detail.session_expired().fresh_token());
-      break;
-    case v1::ErrorDetail::kConflict: info.kind = ErrorKind::kConflict; break;
-    case v1::ErrorDetail::kLimitExceeded: info.kind = ErrorKind::kLimitExceeded; break;
-    case v1::ErrorDetail::kOutcomeUnknown: info.kind = ErrorKind::kOutcomeUnknown; break;
-    case v1::ErrorDetail::kBusy:
-      info.kind = ErrorKind::kBusy;
-      info.retry_after_ms = detail.busy().retry_after_ms();
-      break;
-    case v1::ErrorDetail::kWrongCluster: info.kind = ErrorKind::kWrongCluster; break;
-    case v1::ErrorDetail::kCorruption: info.kind = ErrorKind::kCorruption; break;
-    case v1::ErrorDetail::kDiskFull: info.kind = ErrorKind::kDiskFull; break;
-    case v1::ErrorDetail::DETAIL_NOT_SET: break;
-  }
-  return info;
+  detail.mutable_limit_exceeded()->set_field(std::string(field));
+  detail.mutable_limit_exceeded()->set_limit(oldest.value());
+  detail.mutable_limit_exceeded()->set_seen(asked.value());
+  return With(absl::OutOfRangeError(ToAbsl(why)), detail);
+}
+
+absl::Status WithReason(absl::Status error, ErrorReason reason) {
+  if (reason != ErrorReason::kNone)
+    error.SetPayload(kErrorReasonUrl,
+                     absl::Cord(v1::Status::Reason_Name(static_cast<int>(reason))));
+  return error;
+}
+
+ErrorReason ReasonOf(const absl::Status& status) {
+  v1::Status::Reason reason = v1::Status::REASON_UNSPECIFIED;
+  if (auto name = status.GetPayload(kErrorReasonUrl))
+    v1::Status::Reason_Parse(std::string(*name), &reason);
+  return static_cast<ErrorReason>(reason);
+}
+
+// The getters of an absent detail return zero.
+ErrorInfo InfoOf(const absl::Status& status) {
+  if (status.ok()) return {};
+  const v1::ErrorDetail detail = DetailOf(status);
+  const v1::NotLeader& not_leader = detail.not_leader();
+  const v1::ShardMoved& moved = detail.shard_moved();
+  const bool names_oldest =
+      absl::IsOutOfRange(status) && detail.limit_exceeded().field() == "timestamp";
+  return {.reason = ReasonOf(status),
+          .leader = StoreId(not_leader.leader_store_id()),
+          .leader_address = not_leader.leader_address() + moved.leader_address(),
+          .safe_point = Timestamp(names_oldest ? detail.limit_exceeded().limit()
+                                               : detail.session_expired().safe_point()),
+          .fresh_token = Timestamp(detail.session_expired().fresh_token()),
+          .retry_after_ms = not_leader.retry_after_ms() + detail.busy().retry_after_ms(),
+          .shard = ShardId(moved.shard().shard_id()),
+          .epoch = Epoch(moved.shard().epoch()),
+          .group = GroupId(not_leader.group_id() + moved.shard().group_id())};
 }
 
 std::string SerializeStatus(const absl::Status& status) {
   v1::Status out;
   out.set_code(static_cast<int>(status.code()));
   out.set_message(std::string(status.message()));
+  out.set_reason(static_cast<v1::Status::Reason>(ReasonOf(status)));
   if (auto payload = status.GetPayload(kErrorDetailUrl); payload.has_value()) {
     auto* any = out.add_details();
     any->set_type_url(kErrorDetailUrl);
@@ -204,7 +230,10 @@ absl::Status ParseStatus(std::string_view bytes) {
     if (any.type_url() == kErrorDetailUrl)
       status.SetPayload(kErrorDetailUrl, absl::Cord(any.value()));
   }
-  return status;
+  if (in.reason() != v1::Status::REASON_UNSPECIFIED && v1::Status::Reason_IsValid(in.reason()))
+    return WithReason(status, static_cast<ErrorReason>(in.reason()));
+  return WithReleasedReason(
+      WithReason(status, static_cast<ErrorReason>(DetailOf(status).detail_case())));
 }
 
 }  // namespace kvd

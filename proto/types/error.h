@@ -1,6 +1,5 @@
-// kvd's typed errors: absl::Status whose payload says what the caller should do. The table is in
-// docs/reference/errors.md. Pure: no protobuf header is visible here; the payload's bytes are those
-// of kvd.v1.ErrorDetail, so the services pass them on as they are. Thread-safe.
+// kvd's typed errors: an absl::Status with a reason, and perhaps a detail with its parameters. See
+// docs/reference/errors.md. Pure and thread-safe. No protobuf header is visible here.
 #pragma once
 
 #include <cstdint>
@@ -13,26 +12,34 @@
 
 namespace kvd {
 
-enum class ErrorKind {
-  kNone,            // no detail: the code alone speaks
-  kNotLeader,       // nothing applied; retry at the hint
-  kShardMoved,      // nothing applied; refresh routing, retry
-  kSessionExpired,  // the outcome of an earlier attempt can no longer be told
-  kConflict,        // nothing applied; another owner is in the way
-  kLimitExceeded,   // the request is wrong; do not retry
-  kOutcomeUnknown,  // may have been applied; retry only with the same writer
-  kBusy,            // nothing applied; retry after a delay
-  kWrongCluster,    // the request is at the wrong cluster; do not retry
-  kCorruption,      // bytes do not match their checksum
-  kDiskFull,        // nothing applied; retry once data is deleted or the disk has room
+// As kvd.v1.Status.Reason. error_rules.h has the action for each one.
+enum class ErrorReason : uint8_t {
+  kNone,
+  kNotLeader,
+  kShardMoved,
+  kSessionExpired,
+  kConflict,
+  kLimitExceeded,
+  kOutcomeUnknown,
+  kBusy,
+  kWrongCluster,
+  kCorruption,
+  kDiskFull,
+  kRateLimited,
+  kQuotaExceeded,
+  kPermissionsUnknown,
+  kUnreachable,
+  kUnsupported,
+  kBeforeCreation,
+  kArchived,
 };
 
-// The detail of a status in plain form. Only the fields of its kind are set.
+// The reason and the detail of a status. Only the fields of that detail are set.
 struct ErrorInfo {
-  ErrorKind kind = ErrorKind::kNone;
+  ErrorReason reason = ErrorReason::kNone;
   StoreId leader;
   std::string leader_address;
-  Timestamp safe_point;
+  Timestamp safe_point;  // also the oldest timestamp that a HistoryLimitError names
   Timestamp fresh_token;
   uint64_t retry_after_ms = 0;
   // kShardMoved: the shard's present owner, as far as the refusing store knows.
@@ -65,11 +72,16 @@ absl::Status StrangerError(ClusterId ours, std::string_view why);
 absl::Status CorruptionError(std::string_view what, std::string_view key);
 // The key belongs to no shard that this group serves. `now` names its owner, if that is known.
 absl::Status ShardMovedError(std::string_view why, const ErrorInfo& now = {});
+absl::Status QuotaError(std::string_view why);
+// INVALID_ARGUMENT: the request, or one of its operations, is empty or of a later version.
+absl::Status UnsupportedError(std::string_view why);
+// OUT_OF_RANGE, with a LimitExceeded detail.
+absl::Status HistoryLimitError(std::string_view why, std::string_view field, Timestamp oldest = {},
+                               Timestamp asked = {});
 
+absl::Status WithReason(absl::Status error, ErrorReason reason);
+ErrorReason ReasonOf(const absl::Status& status);
 ErrorInfo InfoOf(const absl::Status& status);
-
-// The type under which the detail is attached, as in google.protobuf.Any.
-inline constexpr char kErrorDetailUrl[] = "type.googleapis.com/kvd.v1.ErrorDetail";
 
 // Text forms for the gRPC trailer `grpc-status-details-bin`.
 std::string SerializeStatus(const absl::Status& status);

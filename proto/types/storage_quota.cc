@@ -4,24 +4,24 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/released_errors.h"
 
 namespace kvd {
 namespace {
 
-constexpr char kQuotaRefusal[] = "storage quota exceeded: ";
 constexpr uint64_t StorageUsage::*kUsageFields[] = {
     &StorageUsage::live, &StorageUsage::history, &StorageUsage::recent, &StorageUsage::unmeasured};
 
 absl::Status ValuesRefusal(const StorageQuota& quota, const std::string& size) {
-  return absl::ResourceExhaustedError(absl::StrCat(
-      kQuotaRefusal, "prefix ", Printable(quota.prefix), size, " bytes, and its quota is ",
-      quota.bytes, "; delete keys, or raise it with kvctl quota set"));
+  return QuotaError(absl::StrCat(kQuotaRefusalText, "prefix ", Printable(quota.prefix), size,
+                                 " bytes, and its quota is ", quota.bytes,
+                                 "; delete keys, or raise it with kvctl quota set"));
 }
 
 absl::Status CheckHistoryLimit(const StorageQuota& quota, const StorageUsage& usage) {
   if (quota.HistoryOf(usage) < quota.HistoryLimit()) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      kQuotaRefusal, "prefix ", Printable(quota.prefix), " has ", quota.HistoryOf(usage),
+  return QuotaError(absl::StrCat(
+      kQuotaRefusalText, "prefix ", Printable(quota.prefix), " has ", quota.HistoryOf(usage),
       " bytes of history", quota.history_bytes == 0 ? " from the last 10 minutes" : "",
       ", and the limit is ", quota.HistoryLimit(),
       "; wait until it expires, or raise the limit with kvctl quota set --history"));
@@ -69,7 +69,5 @@ absl::Status StorageQuota::CheckStaged(uint64_t live, uint64_t staged) const {
   if (!limits_values() || staged <= std::max(bytes, live) + live) return absl::OkStatus();
   return ValuesRefusal(*this, absl::StrCat(" would receive at least ", staged));
 }
-
-bool IsQuotaRefusal(std::string_view message) { return message.starts_with(kQuotaRefusal); }
 
 }  // namespace kvd

@@ -61,7 +61,4 @@ struct StorageQuota {
   bool operator==(const StorageQuota&) const = default;
 };
 
-// Whether the message is that of a refusal by a quota.
-bool IsQuotaRefusal(std::string_view message);
-
 }  // namespace kvd

@@ -136,9 +136,10 @@ absl::Status Rights::CountRequest(MonotonicTime now) const {
   for (const RateLimit* limit : {&requests_, &bytes_}) {
     Duration wait = limit->Wait(now);
     if (wait == Duration::zero()) continue;
-    return BusyError(absl::StrCat("user ", name_, " is limited to ", limit->per_second(),
-                                  limit == &bytes_ ? " bytes" : " requests", " per second"),
-                     static_cast<uint64_t>(std::chrono::ceil<milliseconds>(wait).count()));
+    const std::string why = absl::StrCat("user ", name_, " is limited to ", limit->per_second(),
+                                         limit == &bytes_ ? " bytes" : " requests", " per second");
+    return WithReason(BusyError(why, std::chrono::ceil<milliseconds>(wait).count()),
+                      ErrorReason::kRateLimited);
   }
   requests_.Charge(1, now);
   return absl::OkStatus();

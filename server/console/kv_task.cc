@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::console {
 namespace {
@@ -23,13 +24,9 @@ service::HttpResponse MadeInert(service::HttpResponse response) {
 // Reserves 412 for ETags, 429 for errors that pass, and 408 for requests that were not executed.
 int KvHttpCodeOf(const absl::Status& error) {
   if (absl::IsFailedPrecondition(error)) return 409;
-  if (absl::IsResourceExhausted(error) && InfoOf(error).kind != ErrorKind::kBusy) return 507;
+  if (absl::IsResourceExhausted(error) && ActionFor(error) != ErrorAction::kWait) return 507;
   if (absl::IsCancelled(error)) return 503;
   return service::HttpCodeOf(error.code());
-}
-
-bool WasMisrouted(const ErrorInfo& info) {
-  return info.kind == ErrorKind::kNotLeader || info.kind == ErrorKind::kShardMoved;
 }
 
 }  // namespace
@@ -41,9 +38,10 @@ service::HttpResponse KvErrorResponse(const KvFailure& failure) {
   if (response.code == 401)
     response.fields.emplace_back("WWW-Authenticate", "Bearer realm=\"kvd\"");
   // Some clients retry any request that has this field, so it implies that nothing was applied.
-  const ErrorInfo info = InfoOf(failure.status);
-  if (info.kind == ErrorKind::kBusy || WasMisrouted(info)) {
-    const uint64_t seconds = std::max<uint64_t>(1, (info.retry_after_ms + 999) / 1000);
+  const ErrorAction action = ActionFor(failure.status);
+  if (action == ErrorAction::kWait || action == ErrorAction::kRedirect) {
+    const uint64_t seconds =
+        std::max<uint64_t>(1, (InfoOf(failure.status).retry_after_ms + 999) / 1000);
     response.fields.emplace_back("Retry-After", absl::StrCat(seconds));
   }
   return MadeInert(std::move(response));
@@ -97,7 +95,7 @@ std::optional<KvStep> KvTask::Poll() {
 KvStep KvTask::OnError(const absl::Status& error) {
   constexpr std::chrono::seconds kRetryTimeout(5);
   const auto elapsed = service::HttpClock::now() - created_at_;
-  if (received_ || !WasMisrouted(InfoOf(error)) || elapsed >= kRetryTimeout)
+  if (received_ || ActionFor(error) != ErrorAction::kRedirect || elapsed >= kRetryTimeout)
     return exchange_->OnError(error);
   KvCall retry = planned_;
   retry.delay =

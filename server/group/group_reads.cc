@@ -155,7 +155,7 @@ void GroupReads::RaiseClock(Timestamp at, std::function<void(const absl::Status&
     if (advance_ == advance) advance_ = nullptr;
     // A read can be repeated at the next leader, whether or not the command is committed.
     absl::Status status = result.status();
-    if (InfoOf(status).kind == ErrorKind::kOutcomeUnknown)
+    if (ReasonOf(status) == ErrorReason::kOutcomeUnknown)
       status = NotLeaderError(replica_.group, StoreId(), "");
     for (const auto& waiting : advance->waiting) waiting(status);
   });

@@ -27,7 +27,7 @@ BulkRequest BulkRequestOf(const Peer& peer) {
 
 // A group refuses rows slightly before its disk counts as low, which would end the undo window.
 absl::Status WithSpaceAdvice(const absl::Status& status) {
-  if (InfoOf(status).kind != ErrorKind::kDiskFull) return status;
+  if (ReasonOf(status) != ErrorReason::kDiskFull) return status;
   return WithSuffix(status,
                     " (deleted ranges keep their space during the "
                     "undo window: see the setting undo-window-s)");

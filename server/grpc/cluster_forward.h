@@ -2,7 +2,6 @@
 // Private to the service.
 #pragma once
 
-#include "absl/strings/match.h"
 #include "proto/types/error.h"
 #include "server/grpc/cluster_service.h"
 
@@ -50,10 +49,10 @@ bool ClusterService::Forwarded(GroupId group, Request* request, const Answer<Res
       },
       [this, answer, route](const absl::Status& status, Response* response) {
         // The leader's refused connection must not be mistaken for this store's.
-        if (absl::IsUnavailable(status) && absl::StartsWith(status.message(), "cannot connect"))
+        if (ReasonOf(status) == ErrorReason::kUnreachable)
           return answer(NotLeaderError(route.group, StoreId(), ""), nullptr);
         ErrorInfo info = InfoOf(status);
-        if (info.kind == ErrorKind::kNotLeader) node_->router().Note("", false, route, info);
+        if (info.reason == ErrorReason::kNotLeader) node_->router().Note("", false, route, info);
         answer(status, response);
       });
   return true;

@@ -23,7 +23,7 @@ void ClusterService::StartVerification(v1::StartVerificationRequest* request,
   node_->groups().Find(group)->group->Submit(
       std::move(command), [this, id, group, answer](absl::StatusOr<shard::CommandResult> result) {
         // A verification changes nothing, so the client can repeat it at the next leader.
-        if (InfoOf(result.status()).kind == ErrorKind::kOutcomeUnknown)
+        if (ReasonOf(result.status()) == ErrorReason::kOutcomeUnknown)
           return answer(NotLeaderError(group, StoreId(), ""), nullptr);
         if (!result.ok()) return answer(result.status(), nullptr);
         v1::StartVerificationResponse response;

@@ -1,5 +1,6 @@
 // The methods of the Jobs service that stream.
 #include "absl/strings/str_cat.h"
+#include "proto/types/error_rules.h"
 #include "server/admission/ticket.h"
 #include "server/auth/peer_owner.h"
 #include "server/auth/rules.h"
@@ -17,10 +18,6 @@ constexpr Duration kSignOfLife = std::chrono::seconds(10);
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr Duration kRowsTimeout = std::chrono::seconds(10);
 constexpr uint32_t kPageBytes = 1 << 20;
-
-bool MayPass(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-}
 
 }  // namespace
 
@@ -108,7 +105,7 @@ class JobsService::WatchStream
 
   void OnJob(absl::StatusOr<internal::v1::StoreResponse> told) {
     if (!told.ok()) {
-      bool again = MayPass(told.status()) && owner_->loop_->Now() < heard_ + kPatience;
+      bool again = ShouldChangeStore(told.status()) && owner_->loop_->Now() < heard_ + kPatience;
       next_look_ = owner_->loop_->Now() + kLookInterval;
       return again ? Later() : Finish(told.status());
     }
@@ -220,7 +217,7 @@ class JobsService::ResultStream
 
   void OnRows(absl::StatusOr<internal::v1::StoreResponse> told) {
     if (!told.ok()) {
-      if (!MayPass(told.status()) || owner_->loop_->Now() >= heard_ + kPatience)
+      if (!ShouldChangeStore(told.status()) || owner_->loop_->Now() >= heard_ + kPatience)
         return Finish(absl::Status(told.status().code(),
                                    absl::StrCat("partition ", at_, " of the result, on store ",
                                                 output_.files(static_cast<int>(at_)).store_id(),

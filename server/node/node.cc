@@ -234,7 +234,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
       return done(absl::NotFoundError("this store does not run jobs"));
     case Case::REQUEST_NOT_SET: break;
   }
-  done(absl::InvalidArgumentError("request: is empty"));
+  done(UnsupportedError("request: is empty"));
 }
 
 void Node::RouteStandby(const std::string& request, const StoreDone& done) {

@@ -126,7 +126,7 @@ std::vector<service::LocatedShard> NodeRouter::Locate(std::string_view start, st
 
 ErrorInfo NodeRouter::WhoHas(std::string_view key, bool before, GroupId not_this) {
   ErrorInfo info;
-  info.kind = ErrorKind::kShardMoved;
+  info.reason = ErrorReason::kShardMoved;
   // A group that is handing the shard over knows first.
   if (shard::DataGroup* here = Here(not_this)) {
     const shard::ShardTable& shards = here->meta().shards;
@@ -156,7 +156,7 @@ ErrorInfo NodeRouter::WhoHas(std::string_view key, bool before, GroupId not_this
 
 void NodeRouter::Note(std::string_view key, bool before, const Route& asked,
                       const ErrorInfo& refusal) {
-  if (refusal.kind == ErrorKind::kNotLeader) {
+  if (refusal.reason == ErrorReason::kNotLeader) {
     if (refusal.group && refusal.group != asked.group) {
       // It took the request for another group's: that says nothing of this one.
       if (refusal.leader) routing_->NoteLeader(refusal.group, refusal.leader);

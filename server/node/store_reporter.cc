@@ -93,7 +93,7 @@ void StoreReporter::ReportToAnybody(const wire::StoreRequest& report) {
   auto ended = [this](absl::StatusOr<wire::StoreResponse> answer) {
     reporting_ = false;
     ErrorInfo info = InfoOf(answer.status());
-    if (info.kind == ErrorKind::kNotLeader && info.leader) {
+    if (info.reason == ErrorReason::kNotLeader && info.leader) {
       node_.routing->NoteAddress(info.leader, info.leader_address);
       node_.routing->NoteLeader(shardctrler::kControllerGroup, info.leader);
       if (info.leader_address != node_.routing->AddressOf(info.leader))
@@ -111,7 +111,7 @@ void StoreReporter::ReportToAnybody(const wire::StoreRequest& report) {
 void StoreReporter::OnReported(absl::StatusOr<wire::StoreResponse> answer) {
   if (!answer.ok()) {
     if (absl::IsFailedPrecondition(answer.status()) &&
-        InfoOf(answer.status()).kind == ErrorKind::kNone) {
+        ReasonOf(answer.status()) == ErrorReason::kNone) {
       parts_.standing->NoteRemoved();
     }
     // Whoever leads next knows nothing.

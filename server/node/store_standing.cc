@@ -121,7 +121,7 @@ void StoreStanding::TakeStanding(StandingRound& round,
     HearOfItself(standing.log_count(), standing.life());
   }
   if (absl::IsFailedPrecondition(answer.status()) &&
-      InfoOf(answer.status()).kind == ErrorKind::kNone) {
+      ReasonOf(answer.status()) == ErrorReason::kNone) {
     NoteRemoved();
   }
   if (round.ended == round.asked && round.answered > 0 && !round.refused) copies_.Confirm();

@@ -6,6 +6,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/running_loop.h"
+#include "proto/types/error.h"
 #include "server/request/atomic_deletion.h"
 #include "server/request/client_request.h"
 #include "server/request/dispatch/multi_get_gathering.h"
@@ -32,7 +33,7 @@ Dispatcher::~Dispatcher() {
 
 absl::Status Dispatcher::Check(const RequestItem& item) const {
   const v1::RequestHeader* header = HeaderOf(item);
-  if (header == nullptr) return absl::InvalidArgumentError("request: the item is empty");
+  if (header == nullptr) return UnsupportedError("request: the item is empty");
   ClusterId named(header->cluster_id());
   if (named && named != context_.identity.cluster)
     return WrongClusterError(context_.identity.cluster, named);

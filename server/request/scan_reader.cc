@@ -4,7 +4,7 @@
 
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
-#include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/page_token.h"
 #include "server/request/protocol/paged_scan.h"
 
@@ -15,12 +15,6 @@ namespace {
 // asked again this often, and no longer than an election may take without any page.
 constexpr Duration kAgainAfter = milliseconds(20);
 constexpr Duration kAgainMax = std::chrono::seconds(3);
-
-bool MayPass(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return kind == ErrorKind::kNotLeader || kind == ErrorKind::kShardMoved ||
-         kind == ErrorKind::kBusy || absl::IsUnavailable(status);
-}
 
 }  // namespace
 
@@ -55,7 +49,7 @@ void ScanReader::Finish(absl::StatusOr<v1::ScanResponse> page) {
 }
 
 bool ScanReader::Again(const absl::Status& status, const std::function<void()>& what) {
-  if (!MayPass(status) || loop_->Now() - progress_at_ >= kAgainMax) return false;
+  if (!IsRetryable(status) || loop_->Now() - progress_at_ >= kAgainMax) return false;
   again_ = loop_->After(kAgainAfter, [self = shared_from_this(), what] {
     self->again_.reset();
     what();

@@ -6,6 +6,7 @@
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/own_keys.h"
 
 namespace kvd::watch {
@@ -20,15 +21,6 @@ constexpr Duration kPatience = std::chrono::seconds(15);
 constexpr uint64_t kProgressMillisDefault = 5'000;
 // A forwarded request times out after 10 s.
 constexpr Duration kPollWaitMax = std::chrono::seconds(5);
-
-// CANCELLED and UNKNOWN report a lost request: a broken connection, or a reordered request that a
-// store of an earlier version has replaced.
-bool MayPass(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return kind == ErrorKind::kNotLeader || kind == ErrorKind::kShardMoved ||
-         kind == ErrorKind::kBusy || absl::IsUnavailable(status) ||
-         absl::IsDeadlineExceeded(status) || absl::IsCancelled(status) || absl::IsUnknown(status);
-}
 
 v1::WatchRequest ToClientsEnd(v1::WatchRequest request) {
   if (!request.own_keys()) request.mutable_range()->set_end(ClientsEnd(request.range().end()));
@@ -252,11 +244,13 @@ void WatchReader::StartOver(const absl::Status& why) {
   clocks_behind_ = 0;
   ++round_;
   if (!begun_) told_ = StartOf(request_);
-  if (absl::IsInvalidArgument(why) && InfoOf(why).kind != ErrorKind::kLimitExceeded) {
+  if (absl::IsInvalidArgument(why) && ReasonOf(why) != ErrorReason::kLimitExceeded) {
     return Finish(absl::UnavailableError(
         "a store that runs an earlier version does not support watches: finish the upgrade first"));
   }
-  if (!MayPass(why)) return Finish(why);
+  // CANCELLED and UNKNOWN report a lost request: a broken connection, or a reordered request that a
+  // store of an earlier version has replaced.
+  if (!IsRetryable(why) && !absl::IsCancelled(why)) return Finish(why);
   if (!failing_since_) failing_since_ = loop_->Now();
   if (loop_->Now() - *failing_since_ >= kPatience) {
     // Clients resume after UNAVAILABLE.

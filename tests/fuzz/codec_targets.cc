@@ -72,7 +72,7 @@ KVD_FUZZ_TARGET(error_status) {
   (void)InfoOf(status);
   (void)status.ToString();
   absl::Status again = ParseStatus(SerializeStatus(status));
-  KVD_CHECK(again.code() == status.code() && InfoOf(again).kind == InfoOf(status).kind);
+  KVD_CHECK(again.code() == status.code() && ReasonOf(again) == ReasonOf(status));
 }
 
 // The input is read as a block, and as the rows of a block with a valid checksum. The rows of an

@@ -73,16 +73,16 @@ TEST(Error, DetailsSurviveTheWire) {
   absl::Status back = ParseStatus(SerializeStatus(status));
   EXPECT_EQ(back.code(), absl::StatusCode::kUnavailable);
   ErrorInfo info = InfoOf(back);
-  EXPECT_EQ(info.kind, ErrorKind::kNotLeader);
+  EXPECT_EQ(info.reason, ErrorReason::kNotLeader);
   EXPECT_EQ(info.leader, StoreId(3));
   EXPECT_EQ(info.leader_address, "host:1");
-  EXPECT_EQ(InfoOf(ParseStatus(SerializeStatus(OutcomeUnknownError("x")))).kind,
-            ErrorKind::kOutcomeUnknown);
+  EXPECT_EQ(ReasonOf(ParseStatus(SerializeStatus(OutcomeUnknownError("x")))),
+            ErrorReason::kOutcomeUnknown);
   EXPECT_EQ(InfoOf(ParseStatus(SerializeStatus(BusyError("x", 7)))).retry_after_ms, 7u);
   EXPECT_EQ(ParseStatus("\xff\xff garbage").code(), absl::StatusCode::kInternal);
   EXPECT_EQ(ParseStatus("").code(), absl::StatusCode::kInternal) << "no failure has code 0";
   EXPECT_EQ(ParseStatus("\x08\x63").code(), absl::StatusCode::kInternal) << "99 is no code";
-  EXPECT_EQ(InfoOf(absl::InternalError("plain")).kind, ErrorKind::kNone);
+  EXPECT_EQ(ReasonOf(absl::InternalError("plain")), ErrorReason::kNone);
 }
 
 TEST(Error, LimitsNameFieldValueAndSide) {

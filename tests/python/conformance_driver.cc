@@ -39,6 +39,7 @@ milliseconds TtlOf(const Json& options) { return Millis(options.value("ttl", 0))
 Json ToJson(const std::optional<Value>& value) { return value ? Json(value->bytes) : Json(); }
 
 std::string ErrorName(const absl::Status& status) {
+  if (IsOutcomeUnknown(status)) return "!unknown";
   switch (status.code()) {
     case absl::StatusCode::kFailedPrecondition: return "!precondition";
     case absl::StatusCode::kInvalidArgument: return "!invalid";

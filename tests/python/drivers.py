@@ -14,7 +14,7 @@ from stores import BIN
 
 ERRORS = {kvd.FailedPrecondition: "!precondition", kvd.InvalidArgument: "!invalid",
           kvd.NotFound: "!not found", kvd.WaitTimeout: "!wait", kvd.Aborted: "!aborted",
-          kvd.UniqueViolation: "!exists"}
+          kvd.UniqueViolation: "!exists", kvd.OutcomeUnknown: "!unknown"}
 LONG = 60
 
 
@@ -96,8 +96,9 @@ class Steps:
     async def execute(self, name, *arguments):
         try:
             value = await self.call(getattr(self, name, None) or getattr(self.db, name), arguments)
-        except tuple(ERRORS) as error:
-            return next(text for kind, text in ERRORS.items() if isinstance(error, kind))
+        except kvd.Error as error:
+            names = (text for kind, text in ERRORS.items() if isinstance(error, kind))
+            return next(names, f"!{error!r}")
         return json.loads(json.dumps(value, default=bytes.decode))
 
     async def call(self, function, arguments):

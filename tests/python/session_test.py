@@ -79,6 +79,14 @@ def test_a_write_fails_definitely_only_if_no_attempt_can_be_applied(outcomes, er
     assert io.time <= 10 and len(io.attempts) < 100
 
 
+@pytest.mark.parametrize("status", [
+    v1.Status(message="storage quota exceeded: from a store of 0.4.0"),
+    v1.Status(message="any text", reason="QUOTA_EXCEEDED")])
+def test_a_quota_is_recognised_by_its_reason_or_by_its_released_text(status):
+    status.code = failure.RESOURCE_EXHAUSTED
+    assert isinstance(Failure.of(status).to_error(), kvd.QuotaExceeded)
+
+
 def test_retries_have_the_identity_of_the_first_attempt():
     io = ScriptedIO(REDIRECT, LOST, BUSY, APPLIED)
     assert run(io.db.increment("k")) == 1

@@ -2,7 +2,6 @@
 #include <filesystem>
 #include <thread>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/backup/backup_target.h"
 #include "client/kvctl/common/incomplete_tables.h"
@@ -16,6 +15,7 @@
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/foundation/runtime/backoff.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "proto/foundation/units/duration.h"
 
 namespace kvd::kvctl {
@@ -136,8 +136,7 @@ void RunBackupCreate(Context& context, const TargetWords& words, backup::CreateO
   client::AnyStore stores = context.stores();
   auto began = std::chrono::steady_clock::now();
   absl::Status first = CreateBackup(context, target, &stores, options);
-  bool of_file = absl::StartsWith(first.message(), options.directory + "/");
-  if (!first.ok()) throw Failure{first, of_file && absl::IsUnavailable(first) ? kFileFailed : 0};
+  if (!first.ok()) throw Failure{first, first.GetPayload(kFileErrorUrl) ? kFileFailed : 0};
   WarnOfPlainText(target, &stores);
   options.full = false;
   while (options.every_s != 0) {

@@ -12,6 +12,7 @@
 #include "kvd/v1/backups.grpc.pb.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -57,7 +58,7 @@ void ReportVerification(const BackupTarget& target, client::AnyStore* stores, ui
   verified->set_timestamp(timestamp);
   verified->set_error(DefectText(outcome));
   absl::Status status = stores->Call(&v1::Backups::Stub::ChangeSchedule, request).status();
-  if (client::IsPassing(status))
+  if (ShouldChangeStore(status))
     PrintBackupNote(absl::StrCat("kvctl health will not show this result: ", status.message()));
 }
 

@@ -16,7 +16,7 @@ using Clock = std::chrono::steady_clock;
 uint64_t BeginInTurn(Context& context, const v1::BeginRequest& request, Clock::time_point end) {
   while (true) {
     auto begun = ClientOf(context).Call(&Stub::Begin, request);
-    bool busy = InfoOf(begun.status()).kind == ErrorKind::kConflict;
+    bool busy = ReasonOf(begun.status()) == ErrorReason::kConflict;
     if (!busy || Clock::now() > end) return OrFail(std::move(begun)).operation_id();
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }

@@ -10,6 +10,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/job_text.h"
 #include "proto/foundation/base/status_message.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -103,7 +104,7 @@ void LookForSlowCode(const Context& context, uint64_t job, const std::future<voi
 
 absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec) {
   auto response = client->Submit(spec);
-  if (!client::IsPassing(response.status())) return response;
+  if (!ShouldChangeStore(response.status())) return response;
   return WithSuffix(response.status(), "; to check whether the job was submitted: kvctl job list");
 }
 

@@ -145,7 +145,7 @@ void FinishClusterRestore(const Context& context, const backup::RestoreRecord& r
                           RestoreSummary summary) {
   client::AnyStore stores = context.stores();
   auto done = AwaitStoreRestore(&stores, request, /*cancel=*/nullptr);
-  if (InfoOf(done.status()).kind == ErrorKind::kOutcomeUnknown) OrFail(done.status());
+  if (ReasonOf(done.status()) == ErrorReason::kOutcomeUnknown) OrFail(done.status());
   if (!done.ok())
     throw Failure{
         WithSuffix(done.status(), "; the restore is incomplete: run it again with --replace")};

@@ -12,7 +12,7 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/hex.h"
 #include "proto/foundation/encoding/utf8.h"
-#include "proto/types/storage_quota.h"
+#include "proto/types/error.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -177,7 +177,7 @@ std::string TimeToSecond(uint64_t timestamp) {
 int ExitCode(const absl::Status& status) {
   if (status.ok()) return 0;
   if (IsOutcomeUnknown(status)) return 4;
-  if (IsQuotaRefusal(std::string(status.message()))) return 5;
+  if (ReasonOf(status) == ErrorReason::kQuotaExceeded) return 5;
   switch (status.code()) {
     case absl::StatusCode::kNotFound: return 1;
     case absl::StatusCode::kInvalidArgument:

@@ -17,6 +17,7 @@
 #include "client/tools/etcd_import/snapshots.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/names/host_port.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/etcd_keyspace.h"
 
 namespace kvd::kvctl {
@@ -120,7 +121,7 @@ absl::StatusOr<int64_t> ImportLiveEtcd(const Context& context, const EtcdImportW
                                            "Password for " + options.user + " at the source"));
   }
   auto source = etcd_import::Source::Open(options);
-  if (client::IsPassing(source.status())) {
+  if (ShouldChangeStore(source.status())) {
     // With a passing status, the message would get a guess about the TLS of kvd's stores.
     throw Failure{absl::UnknownError(source.status().message()), ExitCode(source.status())};
   }

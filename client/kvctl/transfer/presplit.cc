@@ -36,7 +36,7 @@ class RangeSpreader {
       auto begun = controller_.Call(&ControllerStub::Begin, request);
       if (begun.ok()) return Await(begun->operation_id());
       // Other refusals include a key at which a shard already begins.
-      if (InfoOf(begun.status()).kind != ErrorKind::kConflict)
+      if (ReasonOf(begun.status()) != ErrorReason::kConflict)
         return absl::IsPermissionDenied(begun.status()) ? begun.status() : absl::OkStatus();
       if (absl::Status paused = Pause(); !paused.ok()) return paused;
     }

@@ -6,6 +6,7 @@
 #include "client/lib/kv/security.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd {
 namespace client {
@@ -53,7 +54,7 @@ class BulkImpl : public Bulk {
           "bulk changes need cluster version ", kBulkClusterVersion, ", and the cluster has ",
           store.ok() ? absl::StrCat(store->cluster_version()) : "an earlier one"));
     }
-    return IsPassing(probe) ? probe : absl::OkStatus();
+    return ShouldChangeStore(probe) ? probe : absl::OkStatus();
   }
 
   const std::shared_ptr<BulkConnection> connection_;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 namespace {
@@ -22,11 +23,6 @@ constexpr std::chrono::seconds kKeepChangeInterval{5};
 constexpr size_t kStageRequestBytes = 1 << 20;
 constexpr size_t kDescriptionBytesMax = 256;
 constexpr uint64_t kRoundsMax = 100;
-
-bool IsTransient(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return IsPassing(status) || kind == ErrorKind::kBusy || kind == ErrorKind::kOutcomeUnknown;
-}
 
 // Protobuf requires UTF-8, so no character may be split.
 std::string CutDescription(std::string_view text) {
@@ -47,7 +43,7 @@ BulkChange::Response BulkChange::Call(Method<Request> method, const Request& req
   auto end = BulkClock::now() + AtMostTimeMax(options_.retry_timeout);
   while (true) {
     Response response = connection_->stores.Call(method, request, kBulkCall);
-    if (response.ok() || !IsTransient(response.status())) return response;
+    if (response.ok() || !IsRetryable(response.status())) return response;
     if (absl::Status cancelled = CheckCancelled(); !cancelled.ok()) return cancelled;
     // Without the detail: a request of an undecided change has no outcome to be unknown.
     if (BulkClock::now() >= end)
@@ -59,7 +55,7 @@ BulkChange::Response BulkChange::Call(Method<Request> method, const Request& req
 absl::Status BulkChange::Accept(Response response) {
   if (!response.ok()) return response.status();
   state_ = *std::move(response);
-  if (state_.over_quota()) return absl::ResourceExhaustedError(state_.reason());
+  if (state_.over_quota()) return QuotaError(state_.reason());
   if (state_.state() == v1::ChangeResponse::CANCELLED) {
     return absl::AbortedError(
         absl::StrCat("bulk change ", state_.change_id(), " was cancelled: ", state_.reason()));

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <thread>
 
-#include "absl/strings/match.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 namespace {
@@ -20,16 +21,6 @@ AnyStore::Time ShareOf(AnyStore::Time end, size_t tries) {
 }
 
 }  // namespace
-
-bool IsPassing(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-}
-
-// Only the message distinguishes it from a full queue, about which callers must learn immediately.
-bool IsRateLimited(const absl::Status& status) {
-  return InfoOf(status).kind == ErrorKind::kBusy &&
-         absl::StrContains(status.message(), " is limited to ");
-}
 
 AnyStore::~AnyStore() {
   if (!process_.forked()) return;
@@ -53,17 +44,17 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
       absl::Status status = absl::UnavailableError("the store is unreachable");
       if (channel != nullptr) {
         status = FromGrpc(attempt(channel, until));
-        if (!IsPassing(status)) {
+        if (!ShouldChangeStore(status)) {
           Keep(address, channel);
-          if (!IsRateLimited(status)) return status;
+          if (ReasonOf(status) != ErrorReason::kRateLimited) return status;
           last = status;
           any_responded = true;
           break;
         }
       }
-      absl::Status failed(status.code(), address + ": " + std::string(status.message()));
+      absl::Status failed = WithPrefix(status, address, ": ");
       // A store that does not lead has done nothing.
-      bool begun = channel != nullptr && InfoOf(status).kind != ErrorKind::kNotLeader;
+      bool begun = channel != nullptr && ReasonOf(status) != ErrorReason::kNotLeader;
       if (!options.repeatable && begun) return failed;
       bool responded = channel != nullptr && absl::IsUnavailable(status);
       // A store's own error names the cause, which a store that is down cannot.

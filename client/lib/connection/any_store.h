@@ -97,9 +97,4 @@ class AnyStore {
   std::shared_ptr<grpc::Channel> kept_ ABSL_GUARDED_BY(mutex_);  // to the first one, or null
 };
 
-// Whether a call that ended with this status may be tried again, at any store.
-bool IsPassing(const absl::Status& status);
-// Whether the user's rate limit has refused the call. AnyStore repeats it until its deadline.
-bool IsRateLimited(const absl::Status& status);
-
 }  // namespace kvd::client

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 namespace {
@@ -48,13 +48,13 @@ absl::StatusOr<v1::JobStatus> JobsClient::Watch(
     status = OpenStream(&stores_, std::min(end, stores_.Deadline()),
                         &v1::Jobs::Stub::PrepareAsyncWatchJob, request, &stream, &told);
     // The job outlives an outage, so the caller's deadline applies instead of a call's.
-    if (IsPassing(status) && end != Time::max() && steady_clock::now() < end) continue;
+    if (ShouldChangeStore(status) && end != Time::max() && steady_clock::now() < end) continue;
     if (!status.ok()) return status;
     do {
       if (!seen(told.job()) || IsOver(told.job().state())) return told.job();
     } while (stream->Read(&told, std::min<Time>(end, steady_clock::now() + kQuietMax)));
     status = FromGrpc(stream->Finish());
-    if (!status.ok() && !IsPassing(status)) return status;
+    if (!status.ok() && !ShouldChangeStore(status)) return status;
     if (steady_clock::now() >= end) {
       return absl::DeadlineExceededError(absl::StrCat("job ", job, " has not finished yet"));
     }
@@ -102,7 +102,7 @@ bool ResultReader::GoOn() {
   }
   // Streams that begin again and again but never get further end too.
   if (!broken_) broken_ = steady_clock::now();
-  if (!IsPassing(ended) || steady_clock::now() - *broken_ > 2 * kQuietMax) {
+  if (!ShouldChangeStore(ended) || steady_clock::now() - *broken_ > 2 * kQuietMax) {
     status_ = ended;
     return false;
   }

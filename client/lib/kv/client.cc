@@ -60,7 +60,7 @@ Operation Operation::PutOrdered(std::string prefix, std::string value,
 }
 
 bool IsOutcomeUnknown(const absl::Status& status) {
-  return InfoOf(status).kind == ErrorKind::kOutcomeUnknown;
+  return ReasonOf(status) == ErrorReason::kOutcomeUnknown;
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/check_options.h"
 #include "proto/foundation/base/limits.h"
@@ -188,9 +187,7 @@ RequestItem BatchPieceItem(const std::vector<Operation>& operations,
 }
 
 absl::Status ExplainWriteError(const absl::Status& status) {
-  if (!absl::IsInvalidArgument(status) ||
-      !absl::StrContains(status.message(), ": no operation given for key"))
-    return status;
+  if (ReasonOf(status) != ErrorReason::kUnsupported) return status;
   return absl::FailedPreconditionError(
       "TTL operations and ordered puts need cluster version 21: upgrade all stores");
 }

@@ -9,7 +9,9 @@
 #include "client/lib/kv/leased_rows.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 namespace {
@@ -137,20 +139,16 @@ class StreamScanner : public LeaseAwareScanner {
   }
 
   void Retry(const absl::Status& status) {
-    bool late = std::chrono::steady_clock::now() >= page_end_;
-    bool passing = absl::IsUnavailable(status) || absl::IsResourceExhausted(status);
-    if (late && (passing || absl::IsDeadlineExceeded(status))) {
+    constexpr Backoff kScanBackoff{milliseconds(20), milliseconds(500)};
+    if (!IsResumable(status)) {
+      Fail(status);
+    } else if (std::chrono::steady_clock::now() >= page_end_) {
       Fail(absl::DeadlineExceededError(
           absl::StrCat("no store returned the scan's next page within ", page_time_.count(),
-                       " ms; last: ", address_, ": ", std::string(status.message()))));
-      return;
+                       " ms; last: ", address_, ": ", status.message())));
+    } else {
+      std::this_thread::sleep_for(kScanBackoff.Delay(failures_++));
     }
-    if (!passing) {
-      Fail(status);
-      return;
-    }
-    ++failures_;
-    std::this_thread::sleep_for(std::chrono::milliseconds(std::min(20 * failures_, 500)));
   }
 
   const std::shared_ptr<SessionThread> thread_;
@@ -161,7 +159,7 @@ class StreamScanner : public LeaseAwareScanner {
   std::unique_ptr<Stream> stream_;
   v1::ScanResponse page_;
   int position_ = 0;
-  int failures_ = 0;  // since the last page
+  uint32_t failures_ = 0;  // since the last page
   uint64_t rows_ = 0;
   bool finished_ = false;
   absl::Status status_;

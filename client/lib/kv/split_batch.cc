@@ -57,7 +57,7 @@ void SplitBatch::OnAnswer(const Piece& piece, const absl::StatusOr<ResponseItem>
       if (!key.empty()) ordered_keys_[piece[i]] = key;
     }
     result_.version = std::max(result_.version, result->version);
-  } else if (InfoOf(result.status()).kind == ErrorKind::kConflict && piece.size() > 1) {
+  } else if (ReasonOf(result.status()) == ErrorReason::kConflict && piece.size() > 1) {
     // Its keys are several groups' by now; nothing of it was applied.
     auto middle = piece.begin() + static_cast<std::ptrdiff_t>(piece.size() / 2);
     Send(Piece(piece.begin(), middle));

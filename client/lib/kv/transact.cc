@@ -102,7 +102,7 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
   for (int attempt = 1;; ++attempt) {
     Clock::time_point attempt_began = Clock::now();
     absl::Status done = TryToTransact(body, &attempts);
-    if (InfoOf(done).kind != ErrorKind::kConflict) return done;
+    if (ReasonOf(done) != ErrorReason::kConflict) return done;
     // Longer each time, and each client for another time; where the store has them take turns, it
     // is for the store to say when.
     auto longest =

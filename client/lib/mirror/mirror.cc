@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "client/lib/mirror/mirror_state.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/key_range.h"
 
 namespace kvd {
@@ -12,10 +13,10 @@ namespace {
 // The thread notices the watch's progress and the mirror's destruction within this time.
 constexpr std::chrono::milliseconds kMirrorPollInterval{100};
 
-// OUT_OF_RANGE means that the history behind the mirror's timestamp is gone.
+// OUT_OF_RANGE means that the history behind the mirror's timestamp is gone, and CANCELLED that
+// the client was destroyed.
 bool ReloadHelps(const absl::Status& status) {
-  return absl::IsOutOfRange(status) || absl::IsUnavailable(status) ||
-         absl::IsDeadlineExceeded(status) || absl::IsResourceExhausted(status);
+  return absl::IsOutOfRange(status) || (IsResumable(status) && !absl::IsCancelled(status));
 }
 
 class WatchedMirror final : public MirrorState {

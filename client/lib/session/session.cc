@@ -6,9 +6,11 @@
 #include "client/lib/session/session_call.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
-#include "proto/types/permissions_unknown.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 
@@ -101,8 +103,9 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
     // The store did not answer: another may.
     NoteUnresponsive(call.address);
     if (!absl::IsUnavailable(answer.status())) call.maybe_applied = true;
-    if (!SaysPermissionsUnknown(call.last_error))
-      call.last_error = absl::StrCat(call.address, ": ", std::string(answer.status().message()));
+    // That refusal names the credentials that still work, unlike a failure to connect.
+    if (ReasonOf(call.last_error) != ErrorReason::kPermissionsUnknown)
+      call.last_error = WithPrefix(answer.status(), call.address, ": ");
     return RetryAfter(id, call, RetryDelay(call));
   }
   if (answer->has_error()) {
@@ -117,11 +120,12 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
 }
 
 void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
-  ErrorInfo info = InfoOf(error);
-  call.last_error = absl::StrCat(call.address, ": ", std::string(error.message()));
-  switch (info.kind) {
-    case ErrorKind::kNotLeader:
-    case ErrorKind::kShardMoved: {
+  const ErrorInfo info = InfoOf(error);
+  const ErrorRule rule = RuleFor(error);
+  call.last_error = WithPrefix(error, call.address, ": ");
+  if (rule.outcome == WriteOutcome::kUnknown) call.maybe_applied = true;
+  switch (rule.action) {
+    case ErrorAction::kRedirect: {
       // Refused before anything was logged. A fresh hint is followed at once, but not in circles.
       bool hint = !info.leader_address.empty() && info.leader_address != call.address;
       ranges_.NoteNotLeader(call.group, call.address);
@@ -131,7 +135,7 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
       } else if (leader_ == call.address) {
         leader_.clear();
       }
-      if (info.kind == ErrorKind::kShardMoved) {
+      if (info.reason == ErrorReason::kShardMoved) {
         ranges_.Forget(RoutingKey(call.item));
         ranges_.NoteLeader(info.group, info.leader_address);
       } else {
@@ -140,47 +144,25 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
       bool at_once = hint && !call.followed_hint;
       call.followed_hint = at_once;
       if (at_once) return RetryAfter(id, call, Duration::zero());
-      return RetryAfter(id, call,
-                        std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
+      break;
     }
-    case ErrorKind::kBusy:
-      return RetryAfter(id, call,
-                        std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
-    case ErrorKind::kOutcomeUnknown:
-      call.maybe_applied = true;
+    case ErrorAction::kRepeat: ranges_.NoteLost(call.address); [[fallthrough]];
+    case ErrorAction::kTryAnotherStore:
       if (leader_ == call.address) leader_.clear();
-      ranges_.NoteLost(call.address);
-      return RetryAfter(id, call, RetryDelay(call));
-    case ErrorKind::kSessionExpired:
+      break;
+    case ErrorAction::kWait: break;
+    case ErrorAction::kRenewToken:
       NoteToken(info.fresh_token, /*fresh=*/true);
-      if (call.maybe_applied) return Finish(id, OutcomeUnknownError(std::string(error.message())));
-      // No attempt of this write can have been applied: begin anew, with a token above the safe
-      // point.
+      if (call.maybe_applied) return Finish(id, OutcomeUnknownError(FromAbsl(error.message())));
       MutableHeaderOf(&call.item)->mutable_writer()->set_token(info.fresh_token.value());
       return RetryAfter(id, call, Duration::zero());
-    case ErrorKind::kCorruption:
-    case ErrorKind::kDiskFull:  // somebody has to make room first
-    case ErrorKind::kLimitExceeded:
-    case ErrorKind::kWrongCluster:
-    case ErrorKind::kConflict:
-    case ErrorKind::kNone: break;
+    case ErrorAction::kFail:
+      // An earlier attempt may still be applied, although this one was refused.
+      if (rule.outcome != WriteOutcome::kFinal && call.maybe_applied && !call.read)
+        return Finish(id, OutcomeUnknownError(FromAbsl(error.message())));
+      return Finish(id, error);
   }
-  if (absl::IsUnavailable(error)) {
-    // This store may not know which group has the key; another one may.
-    if (leader_ == call.address) leader_.clear();
-    return RetryAfter(id, call, RetryDelay(call));
-  }
-  // An error from applying the write has no detail; its outcome is stored, and later attempts get
-  // it.
-  bool verdict =
-      info.kind == ErrorKind::kNone && (error.code() == absl::StatusCode::kInvalidArgument ||
-                                        error.code() == absl::StatusCode::kFailedPrecondition ||
-                                        error.code() == absl::StatusCode::kOutOfRange);
-  // An earlier attempt may still be applied, although this one was refused.
-  if (!verdict && call.maybe_applied && !call.read) {
-    return Finish(id, OutcomeUnknownError(std::string(error.message())));
-  }
-  Finish(id, error);
+  RetryAfter(id, call, std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
 }
 
 Duration Session::RetryDelay(const Call& call) {
@@ -237,7 +219,7 @@ absl::Status Session::Unanswered(const Call& call) const {
   if (call.attempt == 0) return Unsent(call);
   std::string why = absl::StrCat("no response after ", call.attempt,
                                  call.attempt == 1 ? " attempt" : " attempts");
-  if (!call.last_error.empty()) absl::StrAppend(&why, "; last: ", call.last_error);
+  if (!call.last_error.ok()) absl::StrAppend(&why, "; last: ", call.last_error.message());
   if (!call.read && (call.maybe_applied || call.waiting_answer)) return OutcomeUnknownError(why);
   return absl::DeadlineExceededError(why);
 }

@@ -117,7 +117,6 @@ class Session {
   absl::Status StillQueued(const Call& call) const;
   void NoteOutcome(const Call& call, const absl::StatusOr<ResponseItem>& answer);
   void OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseItem> answer);
-  // What to do about an error; true if the call goes on.
   void OnError(uint64_t id, Call& call, const absl::Status& error);
   void RetryAfter(uint64_t id, Call& call, Duration delay);
   void WatchDeadline(uint64_t id, Call& call, MonotonicTime now);

@@ -27,7 +27,7 @@ struct Session::Call {
   // An attempt was sent whose fate is not known: it may be, or still become, applied.
   bool maybe_applied = false;
   bool followed_hint = false;
-  std::string last_error;
+  absl::Status last_error;
   std::unique_ptr<Timer> deadline_timer;
   std::unique_ptr<Timer> retry_timer;
 };

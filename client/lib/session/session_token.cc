@@ -54,7 +54,7 @@ void Session::RefuseWaiting(GroupId group, uint64_t write, const absl::Status& w
     if (waiting == calls_.end() || waiting->second->attempt > 0) continue;
     if (id != write && ranges_.GroupOf(KeyBeside(waiting->second->item)) != group) continue;
     if (absl::IsDeadlineExceeded(why)) {
-      waiting->second->last_error = std::string(why.message());
+      waiting->second->last_error = why;
     } else {
       Finish(id, why);
     }
@@ -81,11 +81,11 @@ void Session::SendWaiting() {
 
 absl::Status Session::Unsent(const Call& call) const {
   if (!call.address.empty()) return StillQueued(call);
-  std::string why = call.last_error;
+  absl::string_view why = call.last_error.message();
   for (GroupId group : {ranges_.GroupOf(KeyBeside(call.item)), GroupId()}) {
     auto fetch = token_fetches_.find(group);
     if (fetch == token_fetches_.end() || !calls_.contains(fetch->second)) continue;
-    const std::string& last = calls_.at(fetch->second)->last_error;
+    const absl::string_view last = calls_.at(fetch->second)->last_error.message();
     if (last.empty()) continue;
     why = last;
     break;

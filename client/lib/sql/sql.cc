@@ -7,6 +7,7 @@
 #include "client/lib/sql/row_parser.h"
 #include "client/lib/sql/statement.h"
 #include "proto/foundation/base/status_message.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd {
 namespace client {
@@ -97,7 +98,7 @@ class SqlImpl : public Sql {
     auto job = client_->Submit(prepared->spec(), options.nonce);
     if (!job.ok()) return job.status();
     auto result = Wait(*job, {});
-    if (!IsPassing(result.status())) return result;
+    if (!ShouldChangeStore(result.status())) return result;
     return WithSuffix(result.status(), "; job ", *job, " continues");
   }
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/lib/connection/any_store.h"
 #include "client/lib/watch/watch_messages.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::client {
 namespace {
@@ -22,11 +22,7 @@ constexpr Duration kSilenceCheckInterval = milliseconds(500);
 // One failing watch moves the others to another store at most this often.
 constexpr Duration kStoreChangeInterval = std::chrono::seconds(2);
 
-// gRPC reports a broken connection as UNAVAILABLE, CANCELLED or UNKNOWN, depending on the moment.
-bool MayResume(const absl::Status& status) {
-  return status.ok() || IsPassing(status) || absl::IsResourceExhausted(status) ||
-         absl::IsCancelled(status) || absl::IsUnknown(status);
-}
+bool MayResume(const absl::Status& status) { return status.ok() || IsResumable(status); }
 
 }  // namespace
 

@@ -4,10 +4,10 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
-#include "proto/types/permissions_unknown.h"
 
 namespace kvd::client {
 
@@ -36,12 +36,12 @@ absl::StatusOr<Response> ClusterClient::Anywhere(Method<Request, Response> metho
       absl::StatusOr<Response> response = CallAt(address, deadline_, method, request);
       const absl::Status& status = response.status();
       if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return response;
-      bool not_leader = InfoOf(status).kind == ErrorKind::kNotLeader;
+      bool not_leader = ReasonOf(status) == ErrorReason::kNotLeader;
       moves = moves || not_leader;
       // A store's own error names the cause, which a store that is down cannot.
-      if ((moves && !not_leader) || SaysPermissionsUnknown(last.status().message())) continue;
-      last =
-          absl::Status(status.code(), absl::StrCat(address, ": ", std::string(status.message())));
+      if ((moves && !not_leader) || ReasonOf(last.status()) == ErrorReason::kPermissionsUnknown)
+        continue;
+      last = WithPrefix(status, address, ": ");
     }
     constexpr auto kPause = std::chrono::milliseconds(50);
     if (!moves || std::chrono::steady_clock::now() + kPause >= end) return last;

@@ -10,6 +10,7 @@
 #include "proto/archive/row_hash.h"
 #include "proto/archive/segment_writer.h"
 #include "proto/foundation/base/budget.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::backup {
 namespace {

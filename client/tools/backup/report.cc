@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::backup {
 namespace {
@@ -145,7 +146,7 @@ absl::StatusOr<std::vector<Link>> WithReports(client::AnyStore* stores,
   };
   auto made = make(reporting);
   absl::Status reported = reporter.Finish(made);
-  if (made.ok() && client::IsPassing(reported)) {
+  if (made.ok() && ShouldChangeStore(reported)) {
     options.note(absl::StrCat("the backup is complete, but kvctl health will not count it: ",
                               reported.message()));
   }

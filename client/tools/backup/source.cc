@@ -13,6 +13,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/network/grpc/grpc_network.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/timestamp.h"
 
@@ -49,12 +50,6 @@ std::string HealthHint(AnyStore* stores) {
   return absl::StrCat("; kvctl health reports ", worst.name(), ": ", worst.what());
 }
 
-// UNKNOWN: a store that the read was forwarded to has not responded.
-bool IsTransient(const absl::Status& status) {
-  return client::IsPassing(status) || absl::IsResourceExhausted(status) ||
-         absl::IsUnknown(status) || absl::IsCancelled(status);
-}
-
 // Reads a stream until `take` returns kDone or fails. `take` updates `request` so that a new stream
 // continues where this one is. Fails if no store responds within the deadline of `stores`, or the
 // stream does not advance until the StallDeadline; the error has the `activity` and its cause.
@@ -87,7 +82,7 @@ absl::Status Follow(AnyStore* stores, Method method, const Request& request, Tak
       status = client::FromGrpc(stream->Finish());
       if (status.ok()) status = absl::UnavailableError("the store closed the stream early");
     }
-    if (!IsTransient(status)) return status;
+    if (!IsResumable(status)) return status;
     if (Clock::now() >= std::min(end, stalled_at)) return stalled(status.message());
     stores->Skip();
     std::this_thread::sleep_for(std::chrono::milliseconds(100));

@@ -41,7 +41,7 @@ absl::StatusOr<KeyspaceEntry> ChangeKeyspace(client::AnyStore* stores,
                  ->Call(&v1::Controller::Stub::ChangeEtcdKeyspace, change,
                         {.repeatable = change.action() == change.UPDATE})
                  .status();
-  } while (InfoOf(status).kind == ErrorKind::kConflict && pause());
+  } while (ReasonOf(status) == ErrorReason::kConflict && pause());
   if (!status.ok()) return status;
   do {
     auto list = ListKeyspaces(stores);

@@ -12,6 +12,7 @@
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/names/host_port.h"
 #include "proto/foundation/tls/pem.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::etcd_import {
 namespace {
@@ -84,7 +85,7 @@ absl::StatusOr<std::unique_ptr<Source>> Source::Open(const SourceOptions& option
   if (status.ok()) status = source->Head().status();
   if (absl::IsUnimplemented(status))
     return absl::InvalidArgumentError(options.endpoints + " does not serve etcd's v3 API");
-  if (client::IsPassing(status)) {
+  if (ShouldChangeStore(status)) {
     return absl::UnavailableError(absl::StrCat(
         status.message(),
         endpoints->tls ? "; check the endpoints, --source-cacert, --source-cert and --source-key"

@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
+#include "proto/types/released_errors.h"
 
 namespace kvd::backup {
 namespace {
@@ -51,8 +53,7 @@ absl::StatusOr<RestoreRecord> RunOnStores(
        std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
     auto list = stores->Call(&internal::v1::BackupTasks::Stub::Restore, request);
     if (!list.ok()) {
-      bool passing =
-          client::IsPassing(list.status()) || InfoOf(list.status()).kind == ErrorKind::kBusy;
+      const bool passing = IsRetryable(list.status());
       if (!passing && request.has_start()) return list.status();
       if (passing && std::chrono::steady_clock::now() - heard < kSilenceMax) continue;
       return OutcomeUnknownError(absl::StrCat("the restore may continue; see kvctl backup status: ",
@@ -62,7 +63,7 @@ absl::StatusOr<RestoreRecord> RunOnStores(
     heard = std::chrono::steady_clock::now();
     const RestoreRecord& state = list->restores(0);
     if (state.finished() != 0 && state.error_code() != 0)
-      return absl::Status(static_cast<absl::StatusCode>(state.error_code()), state.error());
+      return WithReleasedReason({static_cast<absl::StatusCode>(state.error_code()), state.error()});
     if (state.finished() != 0) return state;
     observe(state);
     cancel != nullptr&&* cancel ? request.set_cancel(record.id()) : request.set_poll(record.id());

@@ -9,6 +9,8 @@
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::backup {
 namespace {
@@ -53,6 +55,7 @@ absl::StatusOr<std::shared_ptr<StoreTasks>> StoreTasks::Create(const Connect& co
 
 std::vector<uint64_t> StoreTasks::store_ids() const {
   std::vector<uint64_t> ids;
+  ids.reserve(members_.size());
   for (const Member& member : members_) ids.push_back(member.id);
   return ids;
 }
@@ -90,7 +93,7 @@ StoreTasks::Result StoreTasks::RunOnce(const internal::v1::BackupTask& task,
   // The objects that are read ahead can exceed a limit of bytes for longer than a deadline.
   do {
     status = stores->Try(attempt, stores->Deadline(), {.repeatable = false});
-  } while (client::IsRateLimited(status));
+  } while (ReasonOf(status) == ErrorReason::kRateLimited);
   if (named && frozen) {
     member->avoided_until = member->frozen_until = Clock::now() + kAvoidedFor;
     return frozen_error();
@@ -127,7 +130,7 @@ StoreTasks::Result StoreTasks::Run(internal::v1::BackupTask task) {
       refusal.Update(result.status());
       refused.insert(member);
       if (refused.size() == usable_.size()) return refusal;
-    } else if (!client::IsPassing(result.status())) {
+    } else if (!ShouldChangeStore(result.status())) {
       return result;
     } else if (Clock::now() >= end || !refusal.ok()) {
       // The stores that respond agree, so waiting for the others is futile.

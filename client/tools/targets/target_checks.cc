@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <random>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/targets/remote_archive.h"
 #include "proto/archive/parallel.h"
+#include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::backup {
 namespace {
@@ -22,7 +23,7 @@ absl::StatusOr<std::vector<uint64_t>> CompareKeys(const std::shared_ptr<StoreTas
   std::string first_key;
   for (uint64_t store : tasks->store_ids()) {
     absl::StatusOr<std::string> key = OpenRemoteArchive(tasks, target, store).keys->KeyId();
-    if (client::IsPassing(key.status())) {
+    if (ShouldChangeStore(key.status())) {
       check->warnings.push_back(
           absl::StrCat("store ", store, " does not respond, and was not checked"));
       continue;
@@ -63,7 +64,7 @@ absl::StatusOr<std::vector<std::string>> ExcludeUnfitStores(
   std::vector<std::string> warnings;
   if (std::none_of(filled.begin(), filled.end(), [](const auto& one) { return one.ok(); })) {
     for (const absl::StatusOr<bool>& one : filled) {
-      if (!client::IsPassing(one.status())) return one.status();
+      if (!ShouldChangeStore(one.status())) return one.status();
     }
     return warnings;
   }
@@ -71,14 +72,14 @@ absl::StatusOr<std::vector<std::string>> ExcludeUnfitStores(
                          [](const auto& one) { return one.value_or(false); });
   for (size_t i = 0; i < stores.size(); ++i) {
     // A folder that is missing on a store which returns later would look empty.
-    bool waits = client::IsPassing(filled[i].status()) && !target.starts_with("file:");
+    bool waits = ShouldChangeStore(filled[i].status()) && !target.starts_with("file:");
     if (waits || (filled[i].ok() && *filled[i] == any)) continue;
     tasks->Exclude(stores[i]);
     absl::string_view why = filled[i].status().message();
     if (filled[i].ok()) why = "it finds the target empty, unlike other stores";
     // The error begins with the address of the store that relayed the request.
-    if (client::IsPassing(filled[i].status()) && absl::StrContains(why, ": cannot connect: "))
-      why.remove_prefix(why.find("cannot connect: "));
+    if (ReasonOf(filled[i].status()) == ErrorReason::kUnreachable)
+      why.remove_prefix(why.find(": ") + 2);
     warnings.push_back(absl::StrCat("store ", stores[i], " is not used: ", why));
   }
   return warnings;

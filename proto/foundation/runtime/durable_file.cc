@@ -26,7 +26,14 @@ absl::Status WriteFile(const std::string& path, const std::string& text) {
 }  // namespace
 
 absl::Status FileError(const std::string& what) {
-  return absl::UnavailableError(absl::StrCat(what, ": ", std::strerror(errno)));
+  return AsFileError(absl::UnavailableError(absl::StrCat(what, ": ", std::strerror(errno))));
+}
+
+absl::Status AsFileError(const absl::Status& status) {
+  if (status.ok()) return status;
+  absl::Status error = absl::UnavailableError(status.message());
+  error.SetPayload(kFileErrorUrl, absl::Cord());
+  return error;
 }
 
 absl::Status SyncDirectory(const std::string& path) {

@@ -10,6 +10,10 @@ namespace kvd {
 
 // What errno says of `what`, as UNAVAILABLE.
 absl::Status FileError(const std::string& what);
+// OK, or such an error with the message of `status`.
+absl::Status AsFileError(const absl::Status& status);
+// Marks these errors. The payload is never sent to another process.
+inline constexpr char kFileErrorUrl[] = "kvd/file-error";
 
 // Makes names that came, went or changed in the directory durable.
 absl::Status SyncDirectory(const std::string& path);

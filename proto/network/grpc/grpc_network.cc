@@ -5,11 +5,13 @@
 #include <iostream>
 
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/items/items.h"
 #include "proto/items/request_id.h"
 #include "proto/items/seal.h"
 #include "proto/network/queue_progress.h"
 #include "proto/types/error.h"
+#include "proto/types/released_errors.h"
 
 namespace kvd::client {
 namespace {
@@ -22,24 +24,20 @@ constexpr size_t kEarlyGetsMin = 32;
 constexpr size_t kEarlyRequestsMin = 128;
 static_assert(kMessageItemsMax <= kPipelineItemsMax);
 
-// The message of `status`. Of gRPC's long text for a failed connect(), only the cause is kept.
-std::string MessageOf(const grpc::Status& status) {
-  constexpr std::string_view kBeforeCause = "Failed to connect to remote host: ";
-  std::string text = status.error_message();
-  size_t at = text.find(kBeforeCause);
-  if (at == std::string::npos || !text.starts_with("failed to connect")) return text;
-  return "cannot connect: " + text.substr(at + kBeforeCause.size());
-}
-
 }  // namespace
 
 absl::Status FromGrpc(const grpc::Status& status) {
   if (status.ok()) return absl::OkStatus();
-  if (!status.error_details().empty()) {
-    absl::Status detailed = ParseStatus(status.error_details());
-    if (!detailed.ok()) return detailed;
-  }
-  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), MessageOf(status));
+  if (!status.error_details().empty()) return ParseStatus(status.error_details());
+  // gRPC reports a failed connection attempt only in a long text, of which the cause is kept.
+  constexpr std::string_view kBeforeCause = "Failed to connect to remote host: ";
+  const std::string text = status.error_message();
+  const size_t at = text.find(kBeforeCause);
+  if (at == std::string::npos || !text.starts_with("failed to connect"))
+    return WithReleasedReason({static_cast<absl::StatusCode>(status.error_code()), text});
+  return WithReason(
+      absl::UnavailableError("cannot connect: " + text.substr(at + kBeforeCause.size())),
+      ErrorReason::kUnreachable);
 }
 
 // Kept alive by the operations under way.
@@ -215,10 +213,12 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
 
   void FailAll() {
     timer_.reset();
-    std::string why = MessageOf(status_);
-    if (why.empty()) why = "the connection was closed";
+    const absl::Status error = FromGrpc(status_);
+    const std::string why(error.message().empty() ? "the connection was closed" : error.message());
+    const absl::Status unsent =
+        absl::IsUnavailable(error) ? WithMessage(error, why) : absl::UnavailableError(why);
     for (const auto& [id, call] : std::exchange(pending_, {}))
-      call.done(call.sent ? OutcomeUnknownError(why) : absl::UnavailableError(why));
+      call.done(call.sent ? OutcomeUnknownError(why) : unsent);
   }
 
   CqLoop* const loop_;

@@ -208,8 +208,9 @@ class Bucket::Store final : public ObjectStore {
 
   absl::Status ToStatus(const char* action, const std::string& name, const Outcome& outcome) const {
     if (outcome.ok()) return absl::OkStatus();
-    return {outcome.status,
-            absl::StrCat("cannot ", action, " ", PathOf(name), ": ", outcome.message)};
+    const absl::Status error(
+        outcome.status, absl::StrCat("cannot ", action, " ", PathOf(name), ": ", outcome.message));
+    return outcome.code == "InvalidObjectState" ? WithReason(error, ErrorReason::kArchived) : error;
   }
 
   Bucket& bucket_;

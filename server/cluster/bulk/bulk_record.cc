@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/types/storage_quota.h"
+#include "proto/types/released_errors.h"
 #include "server/cluster/jobs/output_targets.h"
 
 namespace kvd::node {
@@ -55,7 +55,7 @@ v1::ChangeResponse ToChangeResponse(const BulkRecord& record) {
   response.set_opened(record.opened());
   if (record.phase() == BulkRecord::COMMITTED) response.set_committed(record.committed());
   response.set_reason(record.reason());
-  response.set_over_quota(IsQuotaRefusal(record.reason()));
+  response.set_over_quota(RecordsQuotaRefusal(record.reason()));
   return response;
 }
 

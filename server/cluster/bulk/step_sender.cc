@@ -1,6 +1,7 @@
 #include "server/cluster/bulk/step_sender.h"
 
 #include "proto/foundation/runtime/backoff.h"
+#include "proto/types/error_rules.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
@@ -12,11 +13,9 @@ constexpr Backoff kBulkBackoff{milliseconds(5), milliseconds(250)};
 }  // namespace
 
 bool IsTransientStepError(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return kind == ErrorKind::kNotLeader || kind == ErrorKind::kOutcomeUnknown ||
-         kind == ErrorKind::kBusy || kind == ErrorKind::kWrongCluster ||
-         absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         absl::IsCancelled(status);
+  // Another cluster may have taken the address of a store that is down.
+  return IsRetryable(status) || absl::IsCancelled(status) ||
+         ReasonOf(status) == ErrorReason::kWrongCluster;
 }
 
 void StepSender::Send(GroupId group, std::string step, Retry retry, Done done) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error_rules.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
@@ -15,12 +16,6 @@ constexpr int kTriesMax = 100;
 // Less than the caller waits for an answer.
 constexpr Duration kPatience = milliseconds(4'000);
 constexpr Duration kForgottenAfter = std::chrono::seconds(30);
-
-// Of a group that is busy, or has no leader just now.
-bool MayPass(const absl::Status& status) {
-  return absl::IsResourceExhausted(status) || absl::IsUnavailable(status) ||
-         absl::IsDeadlineExceeded(status) || InfoOf(status).kind == ErrorKind::kOutcomeUnknown;
-}
 
 }  // namespace
 
@@ -122,7 +117,7 @@ void JobStager::Send(const OutputPtr& output, size_t target, std::string rows, i
       [this, alive = lifetime_.Observe(), output, target, tries,
        rows = std::move(rows)](const absl::StatusOr<wire::StoreResponse>& answer) mutable {
         if (alive.expired() || !IsWanted(output)) return;
-        if (!answer.ok() && MayPass(answer.status()) && tries < kTriesMax) {
+        if (!answer.ok() && IsResumable(answer.status()) && tries < kTriesMax) {
           auto timer = std::make_shared<std::unique_ptr<Timer>>();
           *timer = loop_->After(kPause, [this, alive, output, target, tries, timer,
                                          rows = std::move(rows)]() mutable {

@@ -137,7 +137,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
               const std::function<void()>& next) {
     absl::Status status = service::ErrorOf(response);
     if (absl::IsOutOfRange(status)) return done_(status);
-    if (InfoOf(status).kind == ErrorKind::kShardMoved && redirects_++ < kRedirectsMax) {
+    if (ReasonOf(status) == ErrorReason::kShardMoved && redirects_++ < kRedirectsMax) {
       timer_ = loop_->After(kRedirectPause, [self = shared_from_this(), request, next] {
         self->timer_.reset();
         self->Send(request, next);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/runtime/running_loop.h"
+#include "proto/types/error_rules.h"
 #include "shardctrler/state/types.h"
 
 namespace kvd::node {
@@ -139,7 +140,7 @@ void GroupCaller::Try(const std::shared_ptr<Search>& search) {
   StoreId store = NextFor(*search);
   if (!store || search->unreachable >= kUnreachableMax || search->asked.size() >= kAskedMax) {
     // Each store that was named as the leader has been asked, or can't be reached.
-    if (InfoOf(search->last).kind == ErrorKind::kNotLeader)
+    if (ReasonOf(search->last) == ErrorReason::kNotLeader)
       search->last = NotLeaderError(search->group, StoreId(), "");
     return search->done(search->last);
   }
@@ -150,15 +151,15 @@ void GroupCaller::Try(const std::shared_ptr<Search>& search) {
       return search->done(std::move(answer));
     }
     ErrorInfo info = InfoOf(answer.status());
-    bool elsewhere = info.kind == ErrorKind::kNotLeader;
-    // At the store's address another cluster has one: the store itself is away.
-    bool lost = info.kind == ErrorKind::kOutcomeUnknown || info.kind == ErrorKind::kWrongCluster ||
-                (info.kind == ErrorKind::kNone && (absl::IsUnavailable(answer.status()) ||
-                                                   absl::IsDeadlineExceeded(answer.status())));
+    bool elsewhere = info.reason == ErrorReason::kNotLeader;
+    const bool silent = ActionFor(answer.status()) == ErrorAction::kTryAnotherStore;
+    // Another cluster may have taken the address of a store that is down.
+    bool lost = silent || info.reason == ErrorReason::kOutcomeUnknown ||
+                info.reason == ErrorReason::kWrongCluster;
     if (!elsewhere && (!lost || search->once)) return search->done(std::move(answer));
     search->last = answer.status();
     // A bare connection error would seem to be about the store that the client has asked.
-    if (info.kind == ErrorKind::kNone) {
+    if (silent) {
       search->last = absl::Status(
           answer.status().code(),
           absl::StrCat("no leader of group ", search->group.value(),

@@ -1,8 +1,8 @@
 #include "server/cluster/standby/primary_call.h"
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
+#include "server/cluster/routing/unwrap.h"
 
 namespace kvd::node {
 
@@ -26,17 +26,8 @@ TaskSender SenderTo(GroupCaller* caller, const internal::v1::PrimaryAddress& pri
 
 absl::StatusOr<internal::v1::StandbyResponse> UnwrapStandby(
     const absl::StatusOr<wire::StoreResponse>& response) {
-  // An older store finds the request empty.
-  if (absl::IsInvalidArgument(response.status()) &&
-      absl::StartsWith(response.status().message(), "request: ")) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("a standby needs cluster version ", kStandbyClusterVersion,
-                     ", and a store runs an older version of kvd: upgrade all stores"));
-  }
-  if (!response.ok()) return response.status();
-  internal::v1::StandbyResponse parsed;
-  if (parsed.ParseFromString(response->standby())) return parsed;
-  return absl::InternalError("the response of another store is malformed");
+  return Unwrap<internal::v1::StandbyResponse>(response, &wire::StoreResponse::standby,
+                                               "a standby needs", kStandbyClusterVersion);
 }
 
 wire::StoreRequest WrapStandby(const internal::v1::StandbyRequest& request) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/bulk.pb.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "server/console/kv/reads.h"
 #include "server/console/kv/responses.h"
 
@@ -43,10 +44,7 @@ class RangeDeletion final : public KvExchange {
     // The keys are deleted even if, for example, the user may not read them.
     if (counting_) return Result("null");
     if (commits_ == 0) return KvFailure{error};
-    const ErrorInfo info = InfoOf(error);
-    if (info.kind == ErrorKind::kBusy || absl::IsUnavailable(error) || absl::IsUnknown(error) ||
-        absl::IsDeadlineExceeded(error))
-      return Commit(error.message(), info.retry_after_ms);
+    if (IsRetryable(error)) return Commit(error.message(), InfoOf(error).retry_after_ms);
     return commits_ == 1 ? KvFailure{error} : Undecided(error.message());
   }
 

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/archive/catalog.h"
-#include "proto/archive/row_hash.h"
 #include "proto/archive/target_url.h"
 #include "proto/types/error.h"
+#include "proto/types/released_errors.h"
 #include "server/controller/backup/schedule_rules.h"
 
 namespace kvd::node {
@@ -72,7 +72,7 @@ absl::Status CheckDefects(const v1::ChangeScheduleRequest::Checked& checked) {
 void ReplaceDefects(v1::ChangeScheduleRequest::Checked checked, ScheduleRecord* record) {
   checked.DiscardUnknownFields();
   for (const v1::ChainDefect& defect : std::exchange(*record->mutable_defects(), {})) {
-    if (backup::IsHashDifference(defect.error())) RecordDefect(defect, record);
+    if (RecordsHashDifference(defect.error())) RecordDefect(defect, record);
   }
   for (const v1::ChainDefect& defect : checked.defects()) RecordDefect(defect, record);
 }

@@ -16,7 +16,7 @@ namespace {
 
 // Whether something else was begun between a plan and its command: the next plan knows of it.
 bool IsOutdated(const absl::Status& refused) {
-  return InfoOf(refused).kind == ErrorKind::kConflict || absl::IsFailedPrecondition(refused) ||
+  return ReasonOf(refused) == ErrorReason::kConflict || absl::IsFailedPrecondition(refused) ||
          absl::IsNotFound(refused);
 }
 
@@ -59,7 +59,7 @@ absl::StatusOr<Command> ControllerDesk::CommandOf(const internal::v1::StoreReque
       command.name = request.set_store_label().name();
       command.text = request.set_store_label().value();
       return command;
-    default: return absl::InvalidArgumentError("request: no action given");
+    default: return UnsupportedError("request: no action given");
   }
 }
 

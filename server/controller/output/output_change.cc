@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/types/released_errors.h"
 
 namespace kvd::node {
 namespace {
@@ -69,7 +70,8 @@ void OutputChange::Advance() {
     return;
   }
   if (change->phase() == BulkRecord::CANCELLED) {
-    if (IsQuotaRefusal(change->reason())) return Finish(QuotaOutcome(output_, change->reason()));
+    if (RecordsQuotaRefusal(change->reason()))
+      return Finish(QuotaOutcome(output_, change->reason()));
     std::string reason = absl::StrCat("the output's bulk change ended: ", change->reason());
     return Finish(change->reason() == kCancelledByOperator ? absl::InvalidArgumentError(reason)
                                                            : absl::UnavailableError(reason));
@@ -125,7 +127,7 @@ void OutputChange::OnStaged(const absl::StatusOr<OutputStager::Result>& staged) 
   stager_.reset();
   if (absl::IsNotFound(staged.status())) {
     command.set_reopen(true);
-  } else if (IsQuotaRefusal(std::string(staged.status().message()))) {
+  } else if (ReasonOf(staged.status()) == ErrorReason::kQuotaExceeded) {
     return Finish(QuotaOutcome(output_, staged.status().message()));
   } else if (!staged.ok()) {
     return Finish(staged.status());

@@ -45,7 +45,7 @@ void UsageSurvey::OnResponse(GroupId group, const absl::StatusOr<wire::StoreResp
   bool has_rows = !call.request.tokens().empty();
   if (has_rows && (absl::IsNotFound(response.status()) || absl::IsDataLoss(response.status())))
     return Finish(response.status());
-  if (!valid && (has_rows || InfoOf(response.status()).kind == ErrorKind::kBusy)) {
+  if (!valid && (has_rows || ReasonOf(response.status()) == ErrorReason::kBusy)) {
     constexpr Backoff kSurveyBackoff{milliseconds(4), milliseconds(100)};
     call.timer = loop_->After(kSurveyBackoff.Delay(call.retries++), [this, group] { Ask(group); });
     return;

@@ -4,7 +4,7 @@
 #include <optional>
 #include <tuple>
 
-#include "proto/types/storage_quota.h"
+#include "proto/types/error.h"
 
 namespace kvd::node {
 
@@ -64,7 +64,7 @@ void PartLoader::OnOutcome(size_t part, const BackupTaskOutcome& outcome) {
   slot.call.reset();
   failed_at_[std::exchange(slot.store, {})] = now;
   bool permanent = absl::IsDataLoss(error) || absl::IsInvalidArgument(error) ||
-                   absl::IsOutOfRange(error) || IsQuotaRefusal(std::string(error.message()));
+                   absl::IsOutOfRange(error) || ReasonOf(error) == ErrorReason::kQuotaExceeded;
   // A detached restore waits until the operator has repaired the target, or cancels it.
   bool too_long = !record_.detached() && now - slot.failing_since >= std::chrono::seconds(30);
   if (slot.failures >= kFailuresFinal && (permanent || too_long)) failure_.Update(error);

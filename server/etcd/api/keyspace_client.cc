@@ -5,6 +5,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/items/items.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "server/group/etcd/errors.h"
 
 namespace kvd::etcd {
@@ -31,22 +32,20 @@ void NameKeyspace(const KeyspaceSpec& spec, Request* request) {
 
 // Whether nothing was executed, and another attempt may succeed.
 bool MayPassLater(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return absl::IsUnavailable(status) || kind == ErrorKind::kNotLeader ||
-         kind == ErrorKind::kShardMoved || kind == ErrorKind::kBusy;
+  return IsRetryable(status) && RuleFor(status).outcome == WriteOutcome::kNotApplied;
 }
 
 // `status` is that of the last attempt.
 absl::Status AfterTimeout(const absl::Status& status) {
   if (status == NotOpen()) return status;
-  if (InfoOf(status).kind == ErrorKind::kBusy) return Exhausted("too many requests");
+  if (ActionFor(status) == ErrorAction::kWait) return Exhausted("too many requests");
   return Unavailable("request timed out");
 }
 
 absl::Status ToEtcdError(const absl::Status& status) {
-  switch (InfoOf(status).kind) {
-    case ErrorKind::kDiskFull: return NoSpace();
-    case ErrorKind::kOutcomeUnknown:
+  switch (ReasonOf(status)) {
+    case ErrorReason::kDiskFull: return NoSpace();
+    case ErrorReason::kOutcomeUnknown:
       return Unavailable("request timed out, possibly due to previous leader failure");
     default: return {status.code(), status.message()};
   }

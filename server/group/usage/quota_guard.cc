@@ -76,14 +76,14 @@ absl::Status QuotaGuard::CheckCommand(const Command& command) const {
   for (const CheckedBlock& block : command.output->blocks) status.Update(CheckBlock(block));
   if (command.kind != CommandKind::kEtcd) return status;
   etcd::ForEachPutKey(*command.etcd, [&](std::string_view key) { status.Update(CheckPut(key)); });
-  bool refused = !status.ok() && InfoOf(status).kind != ErrorKind::kBusy;
+  bool refused = !status.ok() && ReasonOf(status) != ErrorReason::kBusy;
   return refused && !command.etcd->has_load() ? etcd::NoSpace() : status;
 }
 
 absl::Status QuotaGuard::CheckPut(std::string_view key) const {
   absl::Status status;
   for (const QuotaAccount* account : map_.AccountsOf(key)) status.Update(account->CheckWrite());
-  if (!status.ok() && InfoOf(status).kind == ErrorKind::kBusy && map_.on_due) map_.on_due();
+  if (!status.ok() && ReasonOf(status) == ErrorReason::kBusy && map_.on_due) map_.on_due();
   return status;
 }
 

@@ -12,7 +12,7 @@
 #include "kvd/v1/cluster.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "proto/foundation/names/user_names.h"
-#include "proto/types/permissions_unknown.h"
+#include "proto/types/error.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
 #include "server/grpc/auth/relayed_peer.h"
@@ -186,11 +186,13 @@ absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
   bool trusted = policy_.rules == nullptr || policy_.rules->Trusted(loop_->Now());
   Resolve(peer);
   if (!trusted && peer->name != kStoreUser)
-    return absl::UnavailableError(absl::StrCat(
-        kPermissionsUnknown,
-        ": the controller is not responding. Until it does, passwords and user certificates are "
-        "refused, including those of administrators. A store's certificate still works: give kvctl "
-        "the --tls-dir of any store, without --user"));
+    return WithReason(
+        absl::UnavailableError(
+            "this store does not know the current rights of users: the controller is not "
+            "responding. Until it does, passwords and user certificates are refused, including "
+            "those of administrators. A store's certificate still works: give kvctl the --tls-dir "
+            "of any store, without --user"),
+        ErrorReason::kPermissionsUnknown);
   if (need.level <= peer->level) return absl::OkStatus();
   if (peer->rights == nullptr) return peer->refusal;
   absl::Status allowed = peer->rights->Check(need);

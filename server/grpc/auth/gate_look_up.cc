@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "server/auth/rules.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/grpc/auth/gate.h"
@@ -48,8 +49,7 @@ class LeaseLookUp : public std::enable_shared_from_this<LeaseLookUp> {
   void OnShown(const ResponseItem& response, bool with_keys) {
     absl::Status error = ErrorOf(response);
     // A redirect concerns the group of the leases, which need not be the group of the request.
-    ErrorKind kind = InfoOf(error).kind;
-    if (kind == ErrorKind::kNotLeader || kind == ErrorKind::kShardMoved)
+    if (ActionFor(error) == ErrorAction::kRedirect)
       return failed_(BusyError(FromAbsl(error.message()), 50));
     if (!error.ok()) return failed_(error);
     for (const auto& lease : response.lease().leases()) {

@@ -1,10 +1,9 @@
 #include "server/grpc/backup/backup_services.h"
 
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "kvd/v1/backups.grpc.pb.h"
 #include "kvd/v1/standby.grpc.pb.h"
+#include "server/cluster/routing/unwrap.h"
 #include "server/cluster/standby/primary_call.h"
 #include "server/grpc/transport/unary.h"
 
@@ -17,20 +16,11 @@ using internal::v1::ScheduleResponse;
 
 constexpr Duration kBackupCallTimeout = std::chrono::seconds(4);
 
-// Parses the serialized message that `field` selects. An older store finds the request empty.
 template <class Message>
 absl::StatusOr<Message> Unwrap(const absl::StatusOr<node::wire::StoreResponse>& response,
                                const std::string& (node::wire::StoreResponse::*field)() const) {
-  if (absl::IsInvalidArgument(response.status()) &&
-      absl::StartsWith(response.status().message(), "request: ")) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("backups by the stores need cluster version ", kBackupScheduleClusterVersion,
-                     ", and a store runs an older version of kvd: upgrade all stores"));
-  }
-  if (!response.ok()) return response.status();
-  Message message;
-  if (message.ParseFromString(((*response).*field)())) return message;
-  return absl::InternalError("the response of another store is malformed");
+  return node::Unwrap<Message>(response, field, "backups by the stores need",
+                               kBackupScheduleClusterVersion);
 }
 
 void AskSchedules(node::Node* node, const internal::v1::ScheduleRequest& request,

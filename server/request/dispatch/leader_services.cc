@@ -27,7 +27,7 @@ void LeaderServices::AwaitChanges(const RequestPtr& request, const Route& route)
                   [this, alive = context_.lifetime.Observe(), request, route](auto changes) {
                     if (!changes.ok() && alive.expired())
                       return routing_.Refuse(request, Route(), changes.status());
-                    if (InfoOf(changes.status()).kind == ErrorKind::kShardMoved) {
+                    if (ReasonOf(changes.status()) == ErrorReason::kShardMoved) {
                       Route now = routing_.RouteOf(*request);
                       if (now.here != nullptr)
                         return waiting_.NotServed(request, now, request->key);

@@ -109,7 +109,7 @@ void ReadPath::Read(const RequestPtr& request, const Route& route,
                     const absl::StatusOr<shard::ReadPoint>& point) {
   if (!point.ok()) {
     Route now = routing_.RouteOf(*request);
-    if (InfoOf(point.status()).kind == ErrorKind::kNotLeader) {
+    if (ReasonOf(point.status()) == ErrorReason::kNotLeader) {
       if (now.here != nullptr &&
           waiting_.AwaitLeader(request, now.group, now.here->LeaderExpectedBy()))
         return;
@@ -137,10 +137,10 @@ void ReadPath::Read(const RequestPtr& request, const Route& route,
   if (on_follower && (!whole || !status.ok()) && !std::exchange(request->needs_leader, true))
     return context_.dispatch(request);
   if (!whole) return waiting_.AwaitDisk(request, route);
-  if (InfoOf(status).kind == ErrorKind::kShardMoved)
+  if (ReasonOf(status) == ErrorReason::kShardMoved)
     return waiting_.NotServed(request, route, FromAbsl(status.message()));
   // A held read gets a new timestamp later, so that it sees all writes acknowledged by then.
-  if (InfoOf(status).kind == ErrorKind::kBusy) {
+  if (ReasonOf(status) == ErrorReason::kBusy) {
     route.here->HurryResolves();
     waiting_.Hold(request, status);
     return route.here->handlers().expiry.Hurry();

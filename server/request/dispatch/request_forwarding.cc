@@ -88,7 +88,7 @@ bool RequestForwarding::RetryWrite(const RequestPtr& request, const Route& route
                                    const absl::StatusOr<ResponseItem>& answer) {
   constexpr int kRetriesMax = 2;
   absl::Status error = answer.ok() ? ErrorOf(*answer) : answer.status();
-  if (InfoOf(error).kind != ErrorKind::kOutcomeUnknown || request->retries == kRetriesMax)
+  if (ReasonOf(error) != ErrorReason::kOutcomeUnknown || request->retries == kRetriesMax)
     return false;
   // After the forwarder's timeout, the client is unlikely to be waiting still.
   constexpr Duration kAgeMax = std::chrono::seconds(5);
@@ -118,7 +118,7 @@ bool RequestForwarding::ReleaseIdentity(const RequestPtr& request, const Route& 
   if (const v1::ResponseHeader* header = HeaderOf(*answer))
     proxy_writer_.NoteToken(route.group, Timestamp(header->token()));
   ErrorInfo info = InfoOf(ErrorOf(*answer));
-  if (info.kind != ErrorKind::kSessionExpired) return false;
+  if (info.reason != ErrorReason::kSessionExpired) return false;
   proxy_writer_.NoteToken(route.group, info.fresh_token);
   --request->hops;
   return true;
@@ -127,7 +127,8 @@ bool RequestForwarding::ReleaseIdentity(const RequestPtr& request, const Route& 
 void RequestForwarding::OnForwarded(const RequestPtr& request, const Route& route, bool kept,
                                     absl::StatusOr<ResponseItem> answer) {
   ErrorInfo info = InfoOf(answer.ok() ? ErrorOf(*answer) : answer.status());
-  bool elsewhere = info.kind == ErrorKind::kNotLeader || info.kind == ErrorKind::kShardMoved;
+  bool elsewhere =
+      info.reason == ErrorReason::kNotLeader || info.reason == ErrorReason::kShardMoved;
   if (!answer.ok()) context_.router->NoteLost(route);
   if (elsewhere) context_.router->Note(request->key, request->reverse, route, info);
   // Certainly not executed there.
@@ -139,7 +140,7 @@ void RequestForwarding::OnForwarded(const RequestPtr& request, const Route& rout
     if (other && next.group) return context_.dispatch(request);
     // The replica here is about to learn that its leader is gone.
     bool first = request->leader_deadline == kLongAgo;
-    if (first && next.here != nullptr && info.kind != ErrorKind::kShardMoved && !next.guessed &&
+    if (first && next.here != nullptr && info.reason != ErrorReason::kShardMoved && !next.guessed &&
         waiting_.AwaitLeader(request, next.group, context_.loop->Now() + kLeaderNewsDelay))
       return;
   }

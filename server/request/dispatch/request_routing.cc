@@ -22,7 +22,7 @@ Route RequestRouting::RouteMeant(GroupId meant, std::string_view key, bool rever
 
 absl::Status RequestRouting::WithNewOwner(const absl::Status& refusal, const Request& request,
                                           const Route& route) {
-  if (InfoOf(refusal).kind != ErrorKind::kShardMoved) return refusal;
+  if (ReasonOf(refusal) != ErrorReason::kShardMoved) return refusal;
   ErrorInfo now = context_.router->WhoHas(request.key, request.reverse, route.group);
   return now.group ? ShardMovedError(FromAbsl(refusal.message()), now) : refusal;
 }
@@ -49,7 +49,7 @@ void RequestRouting::Refuse(const RequestItem& item, const Route& route, const a
   out.set_id(item.id());
   absl::Status told = status;
   // Who is in the way here knows of no addresses.
-  if (InfoOf(status).kind == ErrorKind::kNotLeader)
+  if (ReasonOf(status) == ErrorReason::kNotLeader)
     told = NotLeadingError(route, context_.identity.store);
   // A replica that is too stale refuses a bounded-stale read, and the client asks another one.
   if (route.group && HeaderOf(item) != nullptr &&

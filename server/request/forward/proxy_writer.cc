@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error_rules.h"
 #include "server/request/protocol/translate.h"
 
 namespace kvd::service {
@@ -13,10 +14,7 @@ bool IsRetriableWrite(const RequestItem& item) {
 
 void AllowForEarlierAttempt(const absl::Status& earlier, ResponseItem* response) {
   absl::Status error = ErrorOf(*response);
-  bool recorded = InfoOf(error).kind == ErrorKind::kNone &&
-                  (absl::IsInvalidArgument(error) || absl::IsFailedPrecondition(error) ||
-                   absl::IsOutOfRange(error));
-  if (error.ok() || recorded) return;
+  if (error.ok() || RuleFor(error).outcome == WriteOutcome::kFinal) return;
   response->clear_error();
   SetError(OutcomeUnknownError(
                absl::StrCat(earlier.message(), "; the retry has failed: ", error.message())),

@@ -194,7 +194,7 @@ void LeaseKeeper::WriteGrant(const v1::LeaseRequest& request, uint64_t id, uint6
     absl::Status status = service::ErrorOf(out);
     if (!status.ok()) {
       // It may have been written: then only its record tells of it.
-      if (InfoOf(status).kind == ErrorKind::kOutcomeUnknown) BeginAnew();
+      if (ReasonOf(status) == ErrorReason::kOutcomeUnknown) BeginAnew();
       return done(absl::UnavailableError(status.message()));
     }
     if (!out.batch().conditions_held()) {

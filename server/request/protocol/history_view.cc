@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "proto/items/items.h"
 #include "proto/types/error.h"
@@ -17,12 +16,7 @@ using internal::v1::HistoryFork;
 
 // Clients recognise the detail as they do for discarded history.
 absl::Status NotCoveredError(const std::string& cause) {
-  v1::ErrorDetail detail;
-  detail.mutable_limit_exceeded()->set_field("history");
-  absl::Status status =
-      absl::OutOfRangeError(cause + ": read the keys again, and continue from that read");
-  status.SetPayload(kErrorDetailUrl, absl::Cord(detail.SerializeAsString()));
-  return status;
+  return HistoryLimitError(cause + ": read the keys again, and continue from that read", "history");
 }
 
 bool ForkAffects(const HistoryFork& fork, const KeyRange& range) {

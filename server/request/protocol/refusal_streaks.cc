@@ -1,23 +1,18 @@
 #include "server/request/protocol/refusal_streaks.h"
 
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 
 namespace kvd::service {
 namespace {
 
 bool IsClusterFault(const absl::Status& status) {
   ErrorInfo info = InfoOf(status);
-  switch (info.kind) {
-    case ErrorKind::kBusy:
-    case ErrorKind::kOutcomeUnknown:
-    case ErrorKind::kDiskFull: return true;
-    case ErrorKind::kNotLeader: return info.leader_address.empty();
-    case ErrorKind::kShardMoved: return !info.group;
-    case ErrorKind::kNone:
-      return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-             absl::IsDataLoss(status) || absl::IsInternal(status);
-    default: return false;
-  }
+  if (ActionFor(status) == ErrorAction::kRedirect)
+    return info.reason == ErrorReason::kNotLeader ? info.leader_address.empty() : !info.group;
+  return IsRetryable(status) || info.reason == ErrorReason::kDiskFull ||
+         (info.reason == ErrorReason::kNone &&
+          (absl::IsDataLoss(status) || absl::IsInternal(status)));
 }
 
 }  // namespace

@@ -164,7 +164,7 @@ absl::Status TakeOperations(google::protobuf::RepeatedPtrField<v1::BatchOperatio
         status = TakeOrderedPut(in.mutable_ordered_put(), in.mutable_key(), out);
         break;
       case v1::BatchOperation::OPERATION_NOT_SET:
-        status = absl::InvalidArgumentError(
+        status = UnsupportedError(
             absl::StrCat("operations: no operation given for key ", Printable(in.key())));
     }
     if (!status.ok()) return status;
@@ -298,7 +298,7 @@ void FillResponse(const shard::CommandResult& result, v1::BatchResponse* respons
 absl::StatusOr<Command> ToCommand(RequestItem* item) {
   Command command;
   const v1::RequestHeader* header = HeaderOf(*item);
-  if (header == nullptr) return absl::InvalidArgumentError("request: the item is empty");
+  if (header == nullptr) return UnsupportedError("request: the item is empty");
   command.writer = {ClientId(header->writer().client_id()), Sequence(header->writer().sequence())};
   command.attempt = std::max<uint32_t>(header->writer().attempt(), 1);
   command.token = Timestamp(header->writer().token());

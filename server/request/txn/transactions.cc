@@ -10,6 +10,7 @@
 #include "proto/foundation/runtime/backoff.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
+#include "proto/types/error_rules.h"
 #include "server/group/state/transaction_codec.h"
 
 namespace kvd::service {
@@ -43,14 +44,6 @@ const std::string& KeyOf(const shard::PreparedPart& part) {
   if (!part.reads.empty()) return part.reads.front();
   if (!part.ranges.empty()) return part.ranges.front().start;
   return part.operations.empty() ? part.otherwise.front().key : part.operations.front().key;
-}
-
-// Whether the same write may succeed a moment later.
-bool MaySucceedLater(const absl::Status& status) {
-  ErrorKind kind = InfoOf(status).kind;
-  return kind == ErrorKind::kBusy || kind == ErrorKind::kShardMoved ||
-         kind == ErrorKind::kNotLeader || kind == ErrorKind::kOutcomeUnknown ||
-         absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
 
 }  // namespace
@@ -272,7 +265,7 @@ void Transactions::Decide(const RunPtr& run) {
 
 void Transactions::OnDecided(const RunPtr& run, absl::StatusOr<CommandResult> result) {
   run->deciding = false;
-  bool unknown = !result.ok() && InfoOf(result.status()).kind == ErrorKind::kOutcomeUnknown;
+  bool unknown = !result.ok() && ReasonOf(result.status()) == ErrorReason::kOutcomeUnknown;
   if (!result.ok() && !unknown) return GiveUp(run, result.status());
   open_.erase(run->id);
   // It may be committed yet: the groups will ask the next leader.
@@ -311,7 +304,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
   ++run->attempts;
   run->timer.reset();
   Duration pause = kTransactionBackoff.JitteredDelay(run->attempts, &loop_->random());
-  if (MaySucceedLater(why) && loop_->Now() + pause < run->began + kPatience) {
+  if (IsRetryable(why) && loop_->Now() + pause < run->began + kPatience) {
     run->timer = loop_->After(pause, [this, weak = std::weak_ptr<Run>(run)] {
       RunPtr again = weak.lock();
       if (again == nullptr) return;
@@ -321,7 +314,7 @@ void Transactions::GiveUp(const RunPtr& run, const absl::Status& why) {
     return;
   }
   // Another group's leader or shards are not for the client to look for.
-  bool told = !MaySucceedLater(why) || InfoOf(why).kind == ErrorKind::kBusy;
+  bool told = !IsRetryable(why) || ActionFor(why) == ErrorAction::kWait;
   Finish(run, told ? why : BusyError(absl::StrCat("another group: ", why.message()), 50));
 }
 

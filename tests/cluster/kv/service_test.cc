@@ -290,7 +290,7 @@ TEST_F(ServiceTest, ErrorsCarryTheirDetail) {
   v1::WriteResponse write;
   grpc::Status status = kv_->Put(&context, put, &write);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
-  EXPECT_EQ(InfoOf(ParseStatus(status.error_details())).kind, ErrorKind::kLimitExceeded);
+  EXPECT_EQ(ReasonOf(ParseStatus(status.error_details())), ErrorReason::kLimitExceeded);
 }
 
 TEST_F(ServiceTest, BoundedStaleReadsAreAnsweredByAFollower) {

@@ -24,6 +24,7 @@ std::string List(uint64_t number) { return absl::StrCat("t", number % kLists, "l
 
 std::vector<std::string> Accounts() {
   std::vector<std::string> accounts;
+  accounts.reserve(kAccounts);
   for (uint64_t i = 0; i < kAccounts; ++i) accounts.push_back(Account(i));
   return accounts;
 }
@@ -91,9 +92,9 @@ void TransactionLoad::AddProblem(std::string problem) {
 // During a fault a transaction may end without an answer, or find no leader; nothing else.
 void TransactionLoad::Note(const absl::Status& ended) {
   if (ended.ok()) ++committed_;
-  ErrorKind kind = InfoOf(ended).kind;
+  ErrorReason reason = ReasonOf(ended);
   bool allowed = ended.ok() || absl::IsDeadlineExceeded(ended) || absl::IsUnavailable(ended) ||
-                 kind == ErrorKind::kOutcomeUnknown || kind == ErrorKind::kBusy;
+                 reason == ErrorReason::kOutcomeUnknown || reason == ErrorReason::kBusy;
   if (!allowed) AddProblem(absl::StrCat("a transaction ended with ", ended.ToString()));
 }
 

@@ -84,7 +84,7 @@ func keep[T any](name value, object *T) *T { handles[name.text()] = object; retu
 
 var errorNames = map[error]string{kvd.ErrFailedPrecondition: "precondition", kvd.ErrInvalidArgument: "invalid",
 	kvd.ErrNotFound: "not found", kvd.ErrWaitTimeout: "wait", kvd.ErrAborted: "aborted",
-	collection.ErrUniqueViolation: "exists"}
+	collection.ErrUniqueViolation: "exists", kvd.ErrOutcomeUnknown: "unknown"}
 
 func execute(name string, args value) (result any) {
 	defer func() {

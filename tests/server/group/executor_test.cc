@@ -271,7 +271,7 @@ TEST_P(ExecutorTest, OldTokensAreRefused) {
   command.token = Timestamp(499);
   auto result = Apply(command);
   ErrorInfo info = InfoOf(result.status);
-  EXPECT_EQ(info.kind, ErrorKind::kSessionExpired);
+  EXPECT_EQ(info.reason, ErrorReason::kSessionExpired);
   EXPECT_GE(info.fresh_token, Timestamp(1000));
   EXPECT_EQ(Get("k"), std::nullopt);
   command.writer = {};
@@ -280,9 +280,9 @@ TEST_P(ExecutorTest, OldTokensAreRefused) {
 
 TEST_P(ExecutorTest, OnlyServedKeysAreWritten) {
   Serves({"a", "m"}, ShardState::kServing);
-  EXPECT_EQ(InfoOf(Apply(By(1, 1, Put("z", "v"))).status).kind, ErrorKind::kShardMoved);
+  EXPECT_EQ(ReasonOf(Apply(By(1, 1, Put("z", "v"))).status), ErrorReason::kShardMoved);
   Serves({"a", "m"}, ShardState::kFrozen);
-  EXPECT_EQ(InfoOf(Apply(By(2, 1, Put("b", "v"))).status).kind, ErrorKind::kShardMoved);
+  EXPECT_EQ(ReasonOf(Apply(By(2, 1, Put("b", "v"))).status), ErrorReason::kShardMoved);
 }
 
 TEST_P(ExecutorTest, ExpiredKeysAreMissing) {

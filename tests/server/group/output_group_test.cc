@@ -77,7 +77,7 @@ TEST_F(OutputGroupTest, WritesAreRefusedWhileItIsPublished) {
   ASSERT_TRUE(replica_.Apply(retried).status.ok());
   Timestamp prepared = Prepare().prepared;
   auto conflict = [&](const Command& command) {
-    return InfoOf(replica_.Apply(command).status).kind == ErrorKind::kConflict;
+    return ReasonOf(replica_.Apply(command).status) == ErrorReason::kConflict;
   };
   Command condition = Put("a", "v");
   condition.conditions.resize(1);
@@ -99,7 +99,7 @@ TEST_F(OutputGroupTest, WritesAreRefusedWhileItIsPublished) {
 TEST_F(OutputGroupTest, WhatIsStagedGoesWithAShardThatLeaves) {
   Timestamp token = Do(OpenStep()).token;
   Do(StageStep(token, {{"o1", "new"}}));
-  EXPECT_EQ(InfoOf(Move(StepKind::kBeginExport, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Move(StepKind::kBeginExport, 1).status), ErrorReason::kBusy);
   Command later = Put("a", "v");
   later.timestamp = TimestampFromMillis(MillisOf(replica_.now()) + 900'000);
   replica_.Apply(later);
@@ -115,9 +115,9 @@ TEST_F(OutputGroupTest, WhatIsStagedGoesWithAShardThatLeaves) {
 TEST_F(OutputGroupTest, AShardDoesNotLeaveWhileItIsPublished) {
   replica_.Apply(Put("o2", "old"));
   Timestamp prepared = Prepare().prepared;
-  EXPECT_EQ(InfoOf(Move(StepKind::kBeginExport, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Move(StepKind::kBeginExport, 1).status), ErrorReason::kBusy);
   Do(CommitStep(prepared));
-  EXPECT_EQ(InfoOf(Move(StepKind::kBeginExport, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Move(StepKind::kBeginExport, 1).status), ErrorReason::kBusy);
   Do(Step(OutputStepKind::kResolve));
   EXPECT_TRUE(Move(StepKind::kBeginExport, 1).status.ok());
 }
@@ -225,7 +225,7 @@ TEST_F(OutputGroupTest, AShardThatIsBeingCopiedWaitsForWhatIsPublished) {
   ASSERT_TRUE(Move(StepKind::kBeginExport, 1).status.ok());
   Timestamp pinned = replica_.group->meta().shards.pin();
   OutputAnswer prepared = Prepare();
-  EXPECT_EQ(InfoOf(Move(StepKind::kFreeze, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Move(StepKind::kFreeze, 1).status), ErrorReason::kBusy);
   replica_.Apply(Put("a", "v"));
   auto rows = Export(Timestamp());
   ASSERT_TRUE(rows.ok()) << rows.status();

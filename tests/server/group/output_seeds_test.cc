@@ -80,7 +80,7 @@ class OutputSeeds : public testing::TestWithParam<uint64_t> {
     if (deletes) command.operations[0].type = Operation::Type::kDelete;
     CommandResult result = All(command);
     bool locked = locked_ && kRange.Contains(key);
-    EXPECT_EQ(InfoOf(result.status).kind, locked ? ErrorKind::kConflict : ErrorKind::kNone);
+    EXPECT_EQ(ReasonOf(result.status), locked ? ErrorReason::kConflict : ErrorReason::kNone);
     if (locked || !result.version) return;
     Timestamp expiry = ttl_ms == 0 ? Timestamp() : result.version + (ttl_ms << 18);
     model_.Write(key, result.version,

@@ -114,7 +114,7 @@ TEST_F(OutputTableTest, ARoundIsOpenedOnce) {
 
 TEST_F(OutputTableTest, ANewerJobTakesThePlaceOfWhatIsOnlyStaged) {
   Timestamp token = Do(OpenStep(kJob, {"a", "c"})).token;
-  EXPECT_EQ(InfoOf(Try(OpenStep(kOlder, {"b", "d"})).status).kind, ErrorKind::kConflict);
+  EXPECT_EQ(ReasonOf(Try(OpenStep(kOlder, {"b", "d"})).status), ErrorReason::kConflict);
   Do(OpenStep(kOlder, {"c", "d"}));
   EXPECT_EQ(table_.records().size(), 2u);
   OutputEffect newer = Try(OpenStep(kNewer, {"b", "d"}));
@@ -125,9 +125,9 @@ TEST_F(OutputTableTest, ANewerJobTakesThePlaceOfWhatIsOnlyStaged) {
 
 TEST_F(OutputTableTest, WhatIsBeingPublishedComesToItsEnd) {
   Timestamp prepared = Lock(kJob, {"a", "c"});
-  EXPECT_EQ(InfoOf(Try(OpenStep(kNewer, {"b", "d"})).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Try(OpenStep(kNewer, {"b", "d"})).status), ErrorReason::kBusy);
   Commit(prepared);
-  EXPECT_EQ(InfoOf(Try(OpenStep(kNewer, {"b", "d"})).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Try(OpenStep(kNewer, {"b", "d"})).status), ErrorReason::kBusy);
   EXPECT_TRUE(absl::IsFailedPrecondition(Try(Step(OutputStepKind::kDiscard)).status));
   EXPECT_TRUE(absl::IsFailedPrecondition(Try(OpenStep(kJob, {"a", "c"}, 2)).status));
   // A controller that has lost the decision is told of it.

@@ -353,7 +353,7 @@ TEST_F(ShardMoveTest, WhatCameIsNotAskedAboutBeforeItsOwnFloor) {
   Finish(random);
   EXPECT_LT(to_.group->meta().safe_point, append.token);
   append.attempt = 2;
-  EXPECT_EQ(InfoOf(to_.Apply(append).status).kind, ErrorKind::kSessionExpired);
+  EXPECT_EQ(ReasonOf(to_.Apply(append).status), ErrorReason::kSessionExpired);
   EXPECT_EQ(to_.Get("k", to_.now()), "last");
 }
 
@@ -363,9 +363,9 @@ TEST_F(ShardMoveTest, AWriteAfterTheFreezeIsRefusedHereAndTakenThere) {
   Begin();
   Round(random);
   EXPECT_TRUE(from_.Apply(Put("k", "w")).status.ok()) << "writes go on";
-  EXPECT_EQ(InfoOf(to_.Apply(Put("k", "x")).status).kind, ErrorKind::kShardMoved);
+  EXPECT_EQ(ReasonOf(to_.Apply(Put("k", "x")).status), ErrorReason::kShardMoved);
   Finish(random);
-  EXPECT_EQ(InfoOf(from_.Apply(Put("k", "y")).status).kind, ErrorKind::kShardMoved);
+  EXPECT_EQ(ReasonOf(from_.Apply(Put("k", "y")).status), ErrorReason::kShardMoved);
   EXPECT_EQ(to_.Get("k", to_.now()), "w");
   EXPECT_TRUE(to_.Apply(Put("k", "z")).status.ok());
   EXPECT_EQ(to_.Get("k", to_.now()), "z");

@@ -91,7 +91,7 @@ TEST_F(TransactionGroupTest, APartIsWrittenAsOfTheDecisionAndNobodySeesItBefore)
   EXPECT_FALSE(replica_.group->MustWait("c", vote.prepared)) << "it is not written";
   for (const char* key : {"b", "c"}) {
     absl::Status locked = replica_.Apply(Put(key, "other")).status;
-    EXPECT_EQ(InfoOf(locked).kind, ErrorKind::kBusy) << key << locked;
+    EXPECT_EQ(ReasonOf(locked), ErrorReason::kBusy) << key << locked;
   }
   Timestamp at = vote.prepared + 3;
   int told = replica_.told;
@@ -169,7 +169,7 @@ TEST_F(TransactionGroupTest, AListedRangeDeleteAppliesTheChangesSinceItsListing)
     safe_point.kind = CommandKind::kSafePoint;
     safe_point.safe_point = replica_.now();
     replica_.Apply(safe_point);
-    EXPECT_EQ(InfoOf(replica_.Apply(range).status).kind, ErrorKind::kBusy)
+    EXPECT_EQ(ReasonOf(replica_.Apply(range).status), ErrorReason::kBusy)
         << "compactions may have removed the changes";
   }
 }
@@ -191,11 +191,11 @@ TEST_F(TransactionGroupTest, ARangeThatAConditionIsOnIsLockedAgainstNewKeys) {
   EXPECT_TRUE(replica_.Apply(prepare).status.ok());
   replica_.Open();
   replica_.group->meta().transactions.CheckState();
-  EXPECT_EQ(InfoOf(replica_.Apply(Put("c", "new")).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(replica_.Apply(Put("c", "new")).status), ErrorReason::kBusy);
   EXPECT_TRUE(replica_.Apply(Put("d", "behind it")).status.ok());
   EXPECT_FALSE(replica_.group->MustWait(KeyRange{"b", "d"}, replica_.now())) << "it can be read";
   EXPECT_NE(Shard(StepKind::kBeginExport, 1).status.code(), absl::StatusCode::kInternal);
-  EXPECT_EQ(InfoOf(Shard(StepKind::kFreeze, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Shard(StepKind::kFreeze, 1).status), ErrorReason::kBusy);
   EXPECT_TRUE(Resolve(Timestamp()).ok());
   EXPECT_TRUE(replica_.group->meta().transactions.empty());
   EXPECT_TRUE(replica_.Apply(Put("c", "new")).status.ok());
@@ -245,10 +245,10 @@ TEST_F(TransactionGroupTest, TheDecisionHasAllResultsAndIsFoundAgain) {
 TEST_F(TransactionGroupTest, ADecisionOfAnEarlierTermOrPlaceIsRefused) {
   Command command = Decision();
   command.transaction->term = Term(7);
-  EXPECT_EQ(InfoOf(replica_.Apply(command).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(replica_.Apply(command).status), ErrorReason::kBusy);
   command.transaction->term = Term(1);
   command.transaction->epoch = Epoch(2);
-  EXPECT_EQ(InfoOf(replica_.Apply(command).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(replica_.Apply(command).status), ErrorReason::kBusy);
   EXPECT_EQ(Get("a", replica_.now()), "none");
 }
 
@@ -279,10 +279,10 @@ TEST_F(TransactionGroupTest, AShardStaysUntilItsWritesAreOver) {
   TransactionVote vote = Prepare();
   ASSERT_TRUE(Shard(StepKind::kBeginExport, 1).status.ok());
   EXPECT_LT(replica_.group->meta().shards.pin(), vote.prepared);
-  EXPECT_EQ(InfoOf(Shard(StepKind::kFreeze, 1).status).kind, ErrorKind::kBusy);
+  EXPECT_EQ(ReasonOf(Shard(StepKind::kFreeze, 1).status), ErrorReason::kBusy);
   EXPECT_TRUE(Resolve(vote.prepared + 1).ok());
   ASSERT_TRUE(replica_.Apply(Decision()).status.ok());
-  EXPECT_EQ(InfoOf(Shard(StepKind::kFreeze, 1).status).kind, ErrorKind::kBusy)
+  EXPECT_EQ(ReasonOf(Shard(StepKind::kFreeze, 1).status), ErrorReason::kBusy)
       << "others may ask for the decision";
   Command forget = StepOf(TransactionStepKind::kForget, "");
   forget.transaction->runs = {kRun};

@@ -223,7 +223,7 @@ void ExpectOfReads(const v1::ReadOptions& options, std::string_view refused) {
       EXPECT_TRUE(status.ok()) << status << item.ShortDebugString();
     } else {
       EXPECT_TRUE(absl::IsInvalidArgument(status)) << item.ShortDebugString();
-      EXPECT_EQ(InfoOf(status).kind, ErrorKind::kLimitExceeded);
+      EXPECT_EQ(ReasonOf(status), ErrorReason::kLimitExceeded);
       EXPECT_THAT(std::string(message), HasSubstr(std::string(refused)));
     }
   }

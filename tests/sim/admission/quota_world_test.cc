@@ -1,6 +1,7 @@
 // Storage quotas in a simulated cluster: over several groups, through moves and under all faults.
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "proto/types/error.h"
 #include "proto/types/own_keys.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/controller/quotas/quota_role.h"
@@ -105,7 +106,7 @@ TEST_P(QuotaWorld, OneQuotaCoversSeveralGroupsAndSurvivesTheirLeaders) {
     world.Crash({world.Leader(group)->id().value()});
     ASSERT_EQ(world.asker().Put("other", "v"), absl::OkStatus());
     for (const char* key : {"q/b", "q/y"}) EXPECT_FALSE(world.asker().Put(key, "v").ok()) << key;
-    EXPECT_TRUE(IsQuotaRefusal(std::string(world.asker().Put("q/b", "v").message())));
+    EXPECT_TRUE(ReasonOf(world.asker().Put("q/b", "v")) == ErrorReason::kQuotaExceeded);
     EXPECT_EQ(world.asker().Get("q/a0").value_or(""), value);
     world.StartAll();
   }

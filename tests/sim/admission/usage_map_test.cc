@@ -126,7 +126,7 @@ TEST(QuotaAccount, RefusesOnlyOnACurrentMeasurement) {
   account.quota = {"p", 1'000};
   auto verdict = [&account]() -> std::string {
     absl::Status status = account.CheckWrite();
-    return status.ok() ? "ok" : InfoOf(status).kind == ErrorKind::kBusy ? "busy" : "refused";
+    return status.ok() ? "ok" : ReasonOf(status) == ErrorReason::kBusy ? "busy" : "refused";
   };
   account.measured = {.live = 900, .unmeasured = 199};
   EXPECT_EQ(verdict(), "ok");

@@ -270,7 +270,7 @@ void NodeStore::AnswerNetwork() {
     // The SDK retries a read with an unknown outcome, and would hide the error from the checkers.
     if (item.has_get() || item.has_multi_get() || item.has_scan()) {
       done = [respond = std::move(done)](service::ResponseItem response) {
-        KVD_CHECK_MSG(InfoOf(service::ErrorOf(response)).kind != ErrorKind::kOutcomeUnknown,
+        KVD_CHECK_MSG(ReasonOf(service::ErrorOf(response)) != ErrorReason::kOutcomeUnknown,
                       "a read has an unknown outcome: " + response.error().message());
         respond(std::move(response));
       };

@@ -49,7 +49,7 @@ TEST(BadInput, AStoreOfAnotherClusterIsRefused) {
   for (StoreRequest request : {join, report}) {
     request.set_cluster_id(kCluster.value() + 1);
     absl::Status refused = world.Tell(*world.Leader(), request).status();
-    EXPECT_EQ(InfoOf(refused).kind, ErrorKind::kWrongCluster) << refused;
+    EXPECT_EQ(ReasonOf(refused), ErrorReason::kWrongCluster) << refused;
     EXPECT_EQ(Line(refused), "this store belongs to cluster 77, not to 78");
   }
   EXPECT_EQ(world.state()->stores().size(), 3u);
@@ -110,7 +110,7 @@ TEST(BadInput, OfTwoOperatorsWithOppositeMovesOneIsRefused) {
     ASSERT_NE(answers[0].ok(), answers[1].ok());
     const auto& first = answers[0].ok() ? answers[0] : answers[1];
     const auto& second = answers[0].ok() ? answers[1] : answers[0];
-    EXPECT_EQ(InfoOf(second.status()).kind, ErrorKind::kConflict);
+    EXPECT_EQ(ReasonOf(second.status()), ErrorReason::kConflict);
     EXPECT_EQ(Line(second.status()), absl::StrCat("operation ", first->operation.value(),
                                                   " (move) is in progress on shard ", shard));
     EXPECT_EQ(world.AwaitOperation(first->operation), Phase::kDone);

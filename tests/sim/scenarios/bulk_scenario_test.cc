@@ -154,7 +154,7 @@ TEST(BulkChange, RefusesBadRequests) {
   EXPECT_THAT(world.BeginChange(begin).status().ToString(), HasSubstr("reserved"));
   begin = world.Replacement();
   begin.set_expected_bytes(SimDisk::kBytes * 2);
-  EXPECT_EQ(InfoOf(world.BeginChange(begin).status()).kind, ErrorKind::kDiskFull);
+  EXPECT_EQ(ReasonOf(world.BeginChange(begin).status()), ErrorReason::kDiskFull);
 
   ChangeResponse change = world.BeginChange();
   EXPECT_TRUE(absl::IsAborted(world.BeginChange(world.Replacement()).status()));

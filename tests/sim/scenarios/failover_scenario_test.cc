@@ -95,7 +95,7 @@ TEST_P(FailoverScenario, CallLeavesASilentControllerLeader) {
                                    [&](const auto& response) { status = response.status(); });
   });
   ASSERT_TRUE(world_.Await([&] { return status.has_value(); }, std::chrono::seconds(3)));
-  EXPECT_TRUE(status->ok() || InfoOf(*status).kind == ErrorKind::kNotLeader) << *status;
+  EXPECT_TRUE(status->ok() || ReasonOf(*status) == ErrorReason::kNotLeader) << *status;
 }
 
 TEST_P(FailoverScenario, CrashedStoreIsNotReadyToLead) {
@@ -168,7 +168,7 @@ TEST_P(FailoverScenario, CommandIsNotSentToACrashedControllerLeader) {
         [&](const auto& response) { status = response.status(); }, /*once=*/true);
   });
   ASSERT_TRUE(world_.Await([&] { return status.has_value(); }));
-  EXPECT_TRUE(status->ok() || InfoOf(*status).kind == ErrorKind::kNotLeader) << *status;
+  EXPECT_TRUE(status->ok() || ReasonOf(*status) == ErrorReason::kNotLeader) << *status;
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, FailoverScenario, testing::Range<uint64_t>(1, 6));

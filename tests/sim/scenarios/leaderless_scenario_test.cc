@@ -36,7 +36,7 @@ TEST(GroupWithoutLeader, TellsClientsToWaitAlthoughTheOtherReplicasAreUnreachabl
     service::RequestItem get;
     get.mutable_get()->set_key("k");
     absl::Status error = ErrorAt(&world, survivor, get);
-    EXPECT_EQ(InfoOf(error).kind, ErrorKind::kNotLeader) << "store " << survivor << ": " << error;
+    EXPECT_EQ(ReasonOf(error), ErrorReason::kNotLeader) << "store " << survivor << ": " << error;
     EXPECT_EQ(InfoOf(error).leader_address, "");
     EXPECT_GT(InfoOf(error).retry_after_ms, 0u);
   }

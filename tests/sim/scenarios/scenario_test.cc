@@ -141,7 +141,7 @@ TEST(ReplicatedStateMachine, ShutdownEndsPendingSubmits) {
   auto pending = Increment(*leader, "n");
   leader->Crash();
   EXPECT_TRUE(pending->done);
-  EXPECT_EQ(InfoOf(pending->status).kind, ErrorKind::kOutcomeUnknown);
+  EXPECT_EQ(ReasonOf(pending->status), ErrorReason::kOutcomeUnknown);
 }
 
 TEST(ReplicatedStateMachine, ASubmitAfterRestartIsNotConfusedWithOneBefore) {

@@ -95,13 +95,13 @@ TEST(ShardedService, OldOwnerRefusesMovedShards) {
   ASSERT_TRUE(WriteAt(world, GroupId(2), "a1").ok());
   ASSERT_TRUE(world.Carry(MoveOf(world.ShardAt("a").value(), 3)));
   absl::Status refused = WriteAt(world, GroupId(2), "a1");
-  EXPECT_EQ(InfoOf(refused).kind, ErrorKind::kShardMoved) << refused;
+  EXPECT_EQ(ReasonOf(refused), ErrorReason::kShardMoved) << refused;
   EXPECT_TRUE(WriteAt(world, GroupId(3), "a1").ok());
   // Nor does it come to serve it again by a restart.
   for (auto& [id, store] : world.stores()) store->Crash();
   world.StartAll();
   refused = WriteAt(world, GroupId(2), "a1");
-  EXPECT_EQ(InfoOf(refused).kind, ErrorKind::kShardMoved) << refused;
+  EXPECT_EQ(ReasonOf(refused), ErrorReason::kShardMoved) << refused;
   EXPECT_EQ(*world.asker().Get("a1"), "x");
   world.Finish();
 }

@@ -145,7 +145,7 @@ void ListAppends::Commit(const v1::MultiGetResponse& read, const std::set<std::s
   session_.Submit(std::move(item), loop_.Now() + kCallDeadline,
                   [this, reads, appends, transaction](const auto& answer) mutable {
                     using Outcome = check::ListTransaction::Outcome;
-                    bool unknown = InfoOf(answer.status()).kind == ErrorKind::kOutcomeUnknown;
+                    bool unknown = ReasonOf(answer.status()) == ErrorReason::kOutcomeUnknown;
                     bool held = answer.ok() && answer->batch().conditions_held();
                     transaction.outcome = held      ? Outcome::kCommitted
                                           : unknown ? Outcome::kUnknown

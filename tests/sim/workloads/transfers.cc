@@ -17,6 +17,7 @@ std::string AccountName(uint64_t number) { return absl::StrCat("k", 2 * number, 
 
 std::vector<std::string> Accounts() {
   std::vector<std::string> names;
+  names.reserve(kAccounts);
   for (uint64_t i = 0; i < kAccounts; ++i) names.push_back(AccountName(i));
   return names;
 }
@@ -55,8 +56,8 @@ void Transfers::Ask(client::RequestItem item, Done done) {
                   [done = std::move(done)](auto answer) {
                     ErrorInfo info = InfoOf(answer.status());
                     bool promised = answer.ok() || absl::IsDeadlineExceeded(answer.status()) ||
-                                    info.kind == ErrorKind::kDiskFull ||
-                                    info.kind == ErrorKind::kOutcomeUnknown;
+                                    info.reason == ErrorReason::kDiskFull ||
+                                    info.reason == ErrorReason::kOutcomeUnknown;
                     KVD_CHECK_MSG(promised, std::string(answer.status().ToString()));
                     done(std::move(answer));
                   });

@@ -159,9 +159,9 @@ void SimClient::GotSeveral(MultiGet get, const std::map<std::string, size_t>& po
 // that was certainly not applied did not happen.
 bool SimClient::Unanswered(const absl::Status& status) {
   ErrorInfo info = InfoOf(status);
-  bool full = info.kind == ErrorKind::kDiskFull;
+  bool full = info.reason == ErrorReason::kDiskFull;
   bool unanswered = absl::IsDeadlineExceeded(status) || full;
-  KVD_CHECK_MSG(unanswered || info.kind == ErrorKind::kOutcomeUnknown,
+  KVD_CHECK_MSG(unanswered || info.reason == ErrorReason::kOutcomeUnknown,
                 std::string(status.ToString()));
   ++unknown_;
   if (full) ++refused_;

@@ -270,7 +270,7 @@ void OutputWork::Fail(Job* job, const absl::Status& status) {
     KVD_CHECK_MSG(job->phase == Phase::kStage || job->phase == Phase::kPrepare, job->trouble);
     return Reopen(job);
   }
-  if (InfoOf(status).kind == ErrorKind::kConflict) {
+  if (ReasonOf(status) == ErrorReason::kConflict) {
     ++report_->outputs_displaced;
     return Enter(job, Phase::kDiscard);
   }
@@ -302,7 +302,7 @@ void OutputWork::Write() {
       if (!answer.has_error()) {
         acknowledged_.push_back(
             {key, Timestamp(answer.write().version()), world_->scheduler().now()});
-      } else if (InfoOf(service::ErrorOf(answer)).kind == ErrorKind::kConflict) {
+      } else if (ReasonOf(service::ErrorOf(answer)) == ErrorReason::kConflict) {
         ++report_->outputs_in_the_way;
       }
     });

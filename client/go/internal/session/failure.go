@@ -38,6 +38,7 @@ func itemFailure(s *pb.Status) *failure {
 	if len(s.Details) > 0 {
 		f.parseDetail(s.Details[0].Value)
 	}
+	f.ambiguous = f.ambiguous || f.code == codes.Unknown || f.code == codes.DeadlineExceeded
 	return f
 }
 
@@ -70,9 +71,11 @@ func (f failure) withAmbiguity(ambiguous bool) *failure {
 	return &f
 }
 
+// transient, recorded and the field ambiguous implement the table of docs/reference/errors.md. The
+// detail and the code determine the row, because a reason without a detail has the rule of its code.
 func (f *failure) transient() bool {
 	return f.lost || f.code == codes.Unavailable || f.code == codes.DeadlineExceeded ||
-		f.detail.GetBusy() != nil || f.detail.GetOutcomeUnknown() != nil
+		f.code == codes.Unknown || f.detail.GetBusy() != nil
 }
 
 // recorded reports whether the group has stored this error as the result of all attempts.

@@ -7,7 +7,7 @@
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/format.h"
 #include "proto/foundation/version/version.h"
-#include "proto/types/permissions_unknown.h"
+#include "proto/types/error.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -102,7 +102,7 @@ std::string CopiesText(const StoreAnswers& answers) {
 
 bool IsRefusal(const absl::Status& status) {
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
-         SaysPermissionsUnknown(status.message());
+         ReasonOf(status) == ErrorReason::kPermissionsUnknown;
 }
 
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json) {

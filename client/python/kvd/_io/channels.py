@@ -99,7 +99,7 @@ class Channels:
         for name, value in error.trailing_metadata() or ():
             if name == "grpc-status-details-bin":
                 status = v1.Status.FromString(value)
-                if status.details:
+                if status.details or status.reason and status.code != failure.UNAVAILABLE:
                     return Failure.of(status)
         code, text = error.code().value[0], error.details() or ""
         sent = not (code == failure.UNAVAILABLE and text.startswith(NOT_SENT))

@@ -25,15 +25,11 @@ absl::Status KeepOnlyObjectsOf(const Manifest& manifest, const Link& link) {
     if (name.starts_with(prefix) && missing.erase(name) == 0) unused.push_back(folder + name);
   }
   if (missing.empty()) return AsFileError(objects->Delete(unused));
-  return absl::UnavailableError(objects->PathOf(folder + *missing.begin()) +
-                                " was deleted during the backup");
+  return AsFileError(absl::NotFoundError(objects->PathOf(folder + *missing.begin()) +
+                                         " was deleted during the backup"));
 }
 
 }  // namespace
-
-absl::Status AsFileError(const absl::Status& status) {
-  return status.ok() ? status : absl::UnavailableError(status.message());
-}
 
 absl::StatusOr<Link> BeginLink(const Archive& archive, uint64_t chain, const Manifest& manifest) {
   Link link = LinkInChain(archive, chain, manifest.timestamp(), /*partial=*/true);

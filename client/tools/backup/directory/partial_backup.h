@@ -18,7 +18,4 @@ absl::Status CompleteLink(Link* link);
 // Deletes a partial backup of any layout, even if its manifest is unreadable.
 absl::Status DiscardLink(const Link& link);
 
-// UNAVAILABLE unless `status` is OK: kvctl has one exit code for all errors of local files.
-absl::Status AsFileError(const absl::Status& status);
-
 }  // namespace kvd::backup

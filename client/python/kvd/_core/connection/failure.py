@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 from kvd import errors
+from kvd._core.connection.released_errors import QUOTA_EXCEEDED, released_reason
 from kvd._core.protocol import Message, v1
 
 CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = 1, 2, 3, 4, 5
@@ -16,36 +17,46 @@ CLASSES: dict[int, type[errors.Error]] = {
     FAILED_PRECONDITION: errors.FailedPrecondition, ABORTED: errors.Aborted,
     OUT_OF_RANGE: errors.FailedPrecondition, DATA_LOSS: errors.Corruption,
     UNAUTHENTICATED: errors.Unauthenticated}
+# The table of docs/reference/errors.md, by the name of a detail, or else by the code. All other
+# errors are ("fail", "not applied"). A reason without a detail of its own has the rule of its code.
+RULES: dict[str | int, tuple[str, str]] = {
+    "not_leader": ("redirect", "not applied"), "shard_moved": ("redirect", "not applied"),
+    "busy": ("wait", "not applied"), "session_expired": ("renew token", "not applied"),
+    "outcome_unknown": ("repeat", "unknown"), UNKNOWN: ("repeat", "unknown"),
+    UNAVAILABLE: ("try another store", "not applied"),
+    DEADLINE_EXCEEDED: ("try another store", "unknown"),
+    **dict.fromkeys((INVALID_ARGUMENT, FAILED_PRECONDITION, OUT_OF_RANGE), ("fail", "final"))}
 
 
 class Failure(Exception):
     def __init__(self, code: int, text: str, detail: Message = None, *, lost: bool = False,
-                 sent: bool = True) -> None:
+                 sent: bool = True, reason: int = 0) -> None:
         """`lost`: no store has responded. `sent`: the request may have reached one."""
         super().__init__(text)
         self.code, self.lost, self.sent = code, lost, sent
         self.kind: str | None = detail.WhichOneof("detail") if detail else None
         self.detail: Message = getattr(detail, self.kind) if self.kind else None
+        self.reason = reason or released_reason(text)
+        self.action, self.outcome = RULES.get(self.kind or code, ("fail", "not applied"))
 
     @staticmethod
     def of(status: Message) -> Failure:
         detail = v1.ErrorDetail.FromString(status.details[0].value) if status.details else None
-        return Failure(status.code, status.message, detail)
+        return Failure(status.code, status.message, detail, reason=status.reason)
 
     @property
     def ambiguous(self) -> bool:
         """Whether this attempt of a write may have been applied."""
-        return self.lost and self.sent or self.kind == "outcome_unknown"
+        return self.sent if self.lost else self.outcome == "unknown"
 
     @property
     def transient(self) -> bool:
-        return (self.lost or self.code in (UNAVAILABLE, DEADLINE_EXCEEDED)
-                or self.kind in ("busy", "outcome_unknown"))
+        return self.lost or self.action not in ("fail", "renew token")
 
     @property
     def recorded(self) -> bool:
         """Whether the group has stored this error as the result of all attempts of the write."""
-        return not self.kind and self.code in (INVALID_ARGUMENT, FAILED_PRECONDITION, OUT_OF_RANGE)
+        return self.outcome == "final"
 
     def to_error(self) -> errors.Error:
         if self.kind == "limit_exceeded" and self.code == OUT_OF_RANGE:
@@ -56,7 +67,7 @@ class Failure(Exception):
             return errors.LimitExceeded(str(self))
         if self.kind == "disk_full":
             return errors.DiskFull(str(self))
-        if self.code == RESOURCE_EXHAUSTED and str(self).startswith("storage quota exceeded"):
+        if self.code == RESOURCE_EXHAUSTED and self.reason == QUOTA_EXCEEDED:
             return errors.QuotaExceeded(str(self))
         if self.code == UNIMPLEMENTED:
             return errors.FailedPrecondition(NOT_SUPPORTED)

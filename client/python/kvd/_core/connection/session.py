@@ -79,7 +79,7 @@ class Session(Stores):
                     failure = caught
                 ambiguous = kind in WRITES and (
                     failure.ambiguous or ambiguous and not failure.recorded)
-                if failure.kind == "session_expired" and not ambiguous:
+                if failure.action == "renew token" and not ambiguous:
                     header.writer.token = self._token = failure.detail.fresh_token
                 elif not self._redirect(failure, key, group) or attempt > 1:
                     await self.pause(failure, address, attempt, deadline)

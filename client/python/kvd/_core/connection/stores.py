@@ -56,7 +56,7 @@ class Stores:
         if not failure.transient and not (attempt < 4 and self.login.discard_token(failure)):
             raise failure.to_error() from None
         log.debug("attempt %d at %s has failed: %s", attempt, address, failure)
-        if failure.kind != "busy":
+        if failure.action != "wait":
             self.routing.note_failure(address, self.io.now(), failure.lost)
         ceiling = min(0.005 * 2 ** min(attempt, 16), BACKOFF_SECONDS_MAX)
         delay = max(ceiling * (1 + self.io.random() / 2**64) / 2,

@@ -23,7 +23,7 @@ export class ApiError extends Error {
   readonly code: number;
   readonly detail?: v1.ErrorDetail;
 
-  constructor(status: v1.Status) {
+  constructor(status: Omit<v1.Status, "reason">) {
     super(status.message);
     this.code = status.code;
     this.detail = status.details[0] as v1.ErrorDetail | undefined;

@@ -1,0 +1,6 @@
+"""The only place that recognises errors by their text: stores before 0.5.0 send no reason."""
+QUOTA_EXCEEDED = 12  # of kvd.v1.Status.Reason
+
+
+def released_reason(text: str) -> int:
+    return QUOTA_EXCEEDED if text.startswith("storage quota exceeded") else 0
