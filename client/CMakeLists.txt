@@ -8,7 +8,7 @@ kvd_folder(lib/session DEPS kvd_proto_network kvd_proto_items kvd_proto_types)
 
 # Connections to stores on gRPC.
 kvd_folder(lib/connection
-  DEPS kvd_proto_network_grpc
+  DEPS kvd_client_lib_session kvd_proto_network_grpc
   PRIVATE_DEPS kvd_proto_items kvd_proto_types)
 
 # All watches of a client, on one stream.

@@ -35,82 +35,85 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
   absl::Status last;
   bool any_responded = false;
   do {
+    bool awaits = options.awaits_stores;
     size_t all = Next().second;
     for (size_t tried = 0; tried < all; ++tried) {
       std::string address = Next().first;
-      Time until = ShareOf(end, all - tried);
-      until = std::min<Time>(end, std::max<Time>(until, steady_clock::now() + options.takes));
-      auto channel = Connect(address, until);
+      Time until = std::max<Time>(ShareOf(end, all - tried), steady_clock::now() + options.takes);
+      if (options.awaits_stores) until = std::min(until, end);
+      // A store that gets no time would be blamed for the silence of another.
+      if (tried > 0 && steady_clock::now() >= until) break;
+      auto channel = ChannelTo(address);
+      const bool settled = AwaitConnection(channel, until);
+      const bool connected = settled && channel->GetState(false) == GRPC_CHANNEL_READY;
       absl::Status status = absl::UnavailableError("the store is unreachable");
-      if (channel != nullptr) {
+      // A call on a failed channel returns the cause at once, which is the result without a wait.
+      if (connected || (settled && !options.awaits_stores))
         status = FromGrpc(attempt(channel, until));
-        if (!ShouldChangeStore(status)) {
-          Keep(address, channel);
-          if (ReasonOf(status) != ErrorReason::kRateLimited) return status;
-          last = status;
-          any_responded = true;
-          break;
-        }
+      if (!ShouldChangeStore(status)) {
+        Keep(address, channel);
+        if (ReasonOf(status) != ErrorReason::kRateLimited) return status;
+        last = status;
+        any_responded = awaits = true;
+        break;
       }
-      absl::Status failed = WithPrefix(status, address, ": ");
+      status = WithPrefix(status, address, ": ");
       // A store that does not lead has done nothing.
-      bool begun = channel != nullptr && ReasonOf(status) != ErrorReason::kNotLeader;
-      if (!options.repeatable && begun) return failed;
-      bool responded = channel != nullptr && absl::IsUnavailable(status);
+      const bool leaderless = ReasonOf(status) == ErrorReason::kNotLeader;
+      if (!options.repeatable && connected && !leaderless) return status;
       // A store's own error names the cause, which a store that is down cannot.
-      if (responded || !any_responded) last = failed;
+      const bool responded = connected && absl::IsUnavailable(status);
+      if (responded || !any_responded) last = status;
       any_responded = any_responded || responded;
+      awaits = awaits || leaderless;
       Leave(address);
     }
+    if (!awaits) break;
     std::this_thread::sleep_for(kPause);
   } while (steady_clock::now() < end);
   return last;
 }
 
-std::shared_ptr<grpc::Channel> AnyStore::Connect(const std::string& address, Time until) {
+std::shared_ptr<grpc::Channel> AnyStore::ChannelTo(const std::string& address) {
+  MutexLock lock(&mutex_);
+  return address == stores_.current() && kept_ != nullptr ? kept_ : MakeChannel(address, security_);
+}
+
+bool AnyStore::AwaitConnection(const std::shared_ptr<grpc::Channel>& channel, Time until) {
   // A store that is there accepts at once, wherever it is.
   constexpr std::chrono::seconds kConnectMax(3);
-  std::shared_ptr<grpc::Channel> channel;
-  {
-    MutexLock lock(&mutex_);
-    if (address == addresses_[first_]) channel = kept_;
-  }
-  if (channel == nullptr) channel = MakeChannel(address, security_);
-  Time limit = std::min<Time>(until, steady_clock::now() + kConnectMax);
-  auto state = channel->GetState(/*try_to_connect=*/true);
+  const Time limit = std::min<Time>(until, steady_clock::now() + kConnectMax);
   LivenessCheck check = NewLivenessCheck();
   check.Adopt(channel);
-  while (state != GRPC_CHANNEL_READY) {
-    // One that refuses is not waited for.
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || state == GRPC_CHANNEL_SHUTDOWN) return nullptr;
-    if (steady_clock::now() >= limit || check.IsFrozen()) return nullptr;
+  while (true) {
+    const auto state = channel->GetState(/*try_to_connect=*/true);
+    if (state != GRPC_CHANNEL_IDLE && state != GRPC_CHANNEL_CONNECTING) return true;
+    if (steady_clock::now() >= limit || check.IsFrozen()) return false;
     channel->WaitForStateChange(
         state, std::min<Time>(limit, steady_clock::now() + LivenessCheck::kPollInterval));
-    state = channel->GetState(/*try_to_connect=*/true);
   }
-  return channel;
 }
 
 LivenessCheck AnyStore::NewLivenessCheck(std::string address) {
   MutexLock lock(&mutex_);
-  return {std::move(address), addresses_, security_};
+  return {std::move(address), stores_.addresses(), security_};
 }
 
 std::pair<std::string, size_t> AnyStore::Next() {
   MutexLock lock(&mutex_);
-  return {addresses_[first_], addresses_.size()};
+  return {stores_.current(), stores_.addresses().size()};
 }
 
 void AnyStore::Keep(const std::string& address, const std::shared_ptr<grpc::Channel>& channel) {
   MutexLock lock(&mutex_);
-  if (address == addresses_[first_]) kept_ = channel;
+  if (address == stores_.current()) kept_ = channel;
 }
 
 void AnyStore::Leave(const std::string& address) {
   MutexLock lock(&mutex_);
   // Else another thread has done it.
-  if (address != addresses_[first_]) return;
-  first_ = (first_ + 1) % addresses_.size();
+  if (address != stores_.current()) return;
+  stores_.Advance();
   kept_ = nullptr;
 }
 
@@ -118,10 +121,7 @@ void AnyStore::Skip() { Leave(Next().first); }
 
 void AnyStore::Add(const std::vector<std::string>& addresses) {
   MutexLock lock(&mutex_);
-  for (const std::string& address : addresses) {
-    bool known = std::find(addresses_.begin(), addresses_.end(), address) != addresses_.end();
-    if (!known) addresses_.push_back(address);
-  }
+  for (const std::string& address : addresses) stores_.Add(address);
 }
 
 }  // namespace kvd::client

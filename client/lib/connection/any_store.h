@@ -15,6 +15,7 @@
 #include "client/lib/connection/liveness_check.h"
 #include "client/lib/connection/process_mark.h"
 #include "client/lib/connection/time_max.h"
+#include "client/lib/session/store_rotation.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/foundation/runtime/mutex.h"
 
@@ -25,6 +26,9 @@ struct CallOptions {
   bool repeatable = true;
   // So long a store may work for it: none is left earlier, and the deadline is not before.
   std::chrono::milliseconds takes{0};
+  // Otherwise the call ends once each store has failed, unless one of them lacks a leader. Each
+  // store then gets the time of `takes`, even beyond the deadline.
+  bool awaits_stores = true;
 };
 
 class AnyStore {
@@ -36,7 +40,7 @@ class AnyStore {
            Security security)
       : deadline_(AtMostTimeMax(deadline)),
         security_(std::move(security)),
-        addresses_(std::move(addresses)) {}
+        stores_(std::move(addresses)) {}
   ~AnyStore();
 
   // One of a service's calls, at the first address that can be reached, from the one on that
@@ -79,9 +83,11 @@ class AnyStore {
   void Add(const std::vector<std::string>& addresses);
 
  private:
-  // The channel that was used last, if it is to this address, or a new one. Null if it can't be
-  // reached until then, or not within what reaching a store takes: nothing was sent there.
-  std::shared_ptr<grpc::Channel> Connect(const std::string& address, Time until);
+  // Waits until the channel is connected or has failed. Returns false if neither happens by
+  // `until`, or if the store is frozen.
+  bool AwaitConnection(const std::shared_ptr<grpc::Channel>& channel, Time until);
+  // The channel that was used last, if it leads to this address, or else a new one.
+  std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address);
   // Where the next try goes, and how many there are.
   std::pair<std::string, size_t> Next();
   void Keep(const std::string& address, const std::shared_ptr<grpc::Channel>& channel);
@@ -92,9 +98,8 @@ class AnyStore {
   const std::chrono::milliseconds deadline_;
   const Security security_;
   Mutex mutex_;
-  std::vector<std::string> addresses_ ABSL_GUARDED_BY(mutex_);
-  size_t first_ ABSL_GUARDED_BY(mutex_) = 0;                     // of addresses_
-  std::shared_ptr<grpc::Channel> kept_ ABSL_GUARDED_BY(mutex_);  // to the first one, or null
+  StoreRotation stores_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<grpc::Channel> kept_ ABSL_GUARDED_BY(mutex_);  // to the current store, or null
 };
 
 }  // namespace kvd::client

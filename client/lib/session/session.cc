@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/session/session_call.h"
-#include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -21,19 +20,16 @@ Session::Session(Loop* loop, Network* network, const SessionOptions& options)
       // No timestamp for centuries: jobs write under theirs (server/group/state/output_codec.h).
       client_id_(loop->random().Next() | uint64_t{1} << 63),
       cluster_(options.cluster),
-      addresses_(options.addresses) {
-  KVD_CHECK(!addresses_.empty());
-  next_address_ = loop_->random().Below(addresses_.size());
+      stores_(options.addresses) {
+  stores_.set_turn(loop_->random().Below(options.addresses.size()));
 }
 
 Session::~Session() = default;
 
-const std::string& Session::NextAddress() { return Rotate(&next_address_); }
-
 void Session::NoteLeader(const std::string& address) {
   if (address.empty()) return;
   leader_ = address;
-  NoteAddress(address);
+  stores_.Add(address);
 }
 
 void Session::Submit(RequestItem item, MonotonicTime deadline, Callback callback) {

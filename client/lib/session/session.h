@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "client/lib/session/range_cache.h"
 #include "client/lib/session/send_window.h"
+#include "client/lib/session/store_rotation.h"
 #include "proto/foundation/base/ids.h"
 #include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
@@ -63,11 +64,11 @@ class Session {
   ClientId client_id() const { return client_id_; }
   ClusterId cluster() const { return cluster_; }
   // The stores known so far.
-  const std::vector<std::string>& addresses() const { return addresses_; }
+  const std::vector<std::string>& addresses() const { return stores_.addresses(); }
   // The store believed to lead.
   const std::string& leader() const { return leader_; }
   // A store to try when the believed leader did not answer.
-  const std::string& NextAddress();
+  const std::string& NextAddress() { return stores_.Advance(loop_->Now()); }
   // The store is avoided for a while, unless another one names it as a leader.
   void NoteUnresponsive(const std::string& address);
   // Fetches the list of stores in the background, unless it is recent.
@@ -99,12 +100,9 @@ class Session {
   void FetchTokens();
   void SendWaiting();
   absl::Status Unsent(const Call& call) const;
-  // Advances `turn` to the next store that is not avoided.
-  const std::string& Rotate(size_t* turn);
   std::string AddressFor(Call& call);
   void Locate(const std::string& key);
   bool StoresAreOld() const { return loop_->Now() - stores_at_ >= options_.stores_age_max; }
-  void NoteAddress(const std::string& address);
   void NoteGroup(const Call& call, GroupId group, const std::string& leader);
   void Send(uint64_t id);
   // session_window.cc
@@ -142,11 +140,9 @@ class Session {
   std::string leader_;
   RangeCache ranges_;
   bool locating_ = false;
-  size_t locates_ = 0;                  // locates that were sent to the next of addresses_
-  std::vector<std::string> addresses_;  // those of the options, then those that stores told
+  StoreRotation stores_;
+  size_t locate_turn_ = 0;
   MonotonicTime stores_at_ = kLongAgo;  // when addresses were asked for
-  size_t next_address_ = 0;
-  std::map<std::string, MonotonicTime> avoided_until_;  // by address
   absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
   std::unique_ptr<Timer> new_calls_timer_;     // see WatchDeadline
   std::map<std::string, SendWindow> windows_;  // by address

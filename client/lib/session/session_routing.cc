@@ -1,6 +1,4 @@
 // Which store a session sends a request to, and what it learns from the answer.
-#include <algorithm>
-
 #include "client/lib/session/session_call.h"
 
 namespace kvd::client {
@@ -26,29 +24,18 @@ std::string Session::AddressFor(Call& call) {
   if (!leader_.empty()) return leader_;
   // Locates have a turn of their own: with one for each attempt of a request, a shared turn would
   // never send a request to every second store.
-  if (call.item.has_locate()) return Rotate(&locates_);
+  if (call.item.has_locate()) return stores_.Advance(loop_->Now(), &locate_turn_);
   return NextAddress();
-}
-
-const std::string& Session::Rotate(size_t* turn) {
-  MonotonicTime now = loop_->Now();
-  std::erase_if(avoided_until_, [now](const auto& entry) { return entry.second <= now; });
-  // If all are avoided, the loop ends one store further than it began.
-  for (size_t step = 0; step <= addresses_.size(); ++step) {
-    *turn = (*turn + 1) % addresses_.size();
-    if (!avoided_until_.contains(addresses_[*turn])) break;
-  }
-  return addresses_[*turn];
 }
 
 void Session::NoteUnresponsive(const std::string& address) {
   if (leader_ == address) leader_.clear();
   ranges_.NoteLost(address);
-  avoided_until_[address] = loop_->Now() + options_.attempt_timeout * 3 / 2;
+  stores_.Avoid(address, loop_->Now() + options_.attempt_timeout * 3 / 2);
 }
 
 void Session::ResetLeaders(const std::string& address) {
-  for (const std::string& known : addresses_) ranges_.NoteLost(known);
+  for (const std::string& known : addresses()) ranges_.NoteLost(known);
   NoteLeader(address);
 }
 
@@ -70,18 +57,11 @@ void Session::Locate(const std::string& key) {
   });
 }
 
-// Addresses from the client's options stay: they may be names that lead to whichever stores there
-// are.
 void Session::NoteLocated(const v1::LocateResponse& located) {
   ranges_.Take(located);
   if (located.store_addresses().empty()) return;
-  addresses_ = options_.addresses;
-  for (const std::string& address : located.store_addresses()) NoteAddress(address);
-}
-
-void Session::NoteAddress(const std::string& address) {
-  if (std::find(addresses_.begin(), addresses_.end(), address) == addresses_.end())
-    addresses_.push_back(address);
+  stores_.ForgetDiscovered();
+  for (const std::string& address : located.store_addresses()) stores_.Add(address);
 }
 
 // `group` executed the call. If another one was expected, the cached range is wrong.

@@ -1,7 +1,5 @@
 #include "client/lib/watch/store_list.h"
 
-#include <algorithm>
-
 #include "kvd/v1/cluster.grpc.pb.h"
 
 namespace kvd::client {
@@ -37,10 +35,7 @@ void StoreList::Refresh(const std::shared_ptr<CqLoop>& loop,
     if (!call->status.ok() || (cluster_id_ != 0 && call->response.cluster_id() != cluster_id_))
       return;
     next_refresh_ = loop->Now() + std::chrono::minutes(1);
-    for (const auto& store : call->response.stores()) {
-      if (std::find(addresses_.begin(), addresses_.end(), store.address()) == addresses_.end())
-        addresses_.push_back(store.address());
-    }
+    for (const auto& store : call->response.stores()) Add(store.address());
   };
   call_->reader->Finish(&call_->response, &call_->status, CqOnce::Make(std::move(finished)));
 }

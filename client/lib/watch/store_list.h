@@ -9,20 +9,18 @@
 #include <string>
 #include <vector>
 
+#include "client/lib/session/store_rotation.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 
 namespace kvd::client {
 
-class StoreList {
+class StoreList : public StoreRotation {
  public:
   // Requires: there is an address. `cluster_id` is 0 for any cluster.
   StoreList(std::vector<std::string> addresses, uint64_t cluster_id)
-      : addresses_(std::move(addresses)), cluster_id_(cluster_id) {}
+      : StoreRotation(std::move(addresses)), cluster_id_(cluster_id) {}
   ~StoreList();
 
-  const std::string& current() const { return addresses_[current_]; }
-  const std::vector<std::string>& all() const { return addresses_; }
-  void Advance() { current_ = (current_ + 1) % addresses_.size(); }
   // Asks the store for the cluster's members in the background, unless the list is recent.
   void Refresh(const std::shared_ptr<CqLoop>& loop, const std::shared_ptr<grpc::Channel>& channel);
 
@@ -30,9 +28,7 @@ class StoreList {
   struct Call;
   void CancelCall();
 
-  std::vector<std::string> addresses_;
   const uint64_t cluster_id_;
-  size_t current_ = 0;
   MonotonicTime next_refresh_ = kLongAgo;
   std::shared_ptr<Call> call_;  // the latest one
 };

@@ -170,7 +170,7 @@ void WatchSet::RetrySoon() {
 }
 
 void WatchSet::CheckLiveness() {
-  if (!liveness_) liveness_.emplace(stores_.current(), stores_.all(), security_);
+  if (!liveness_) liveness_.emplace(stores_.current(), stores_.addresses(), security_);
   if (liveness_->IsFrozen()) return ChangeStore();
   liveness_poll_ = loop_->After(LivenessCheck::kPollInterval, [this] { CheckLiveness(); });
 }

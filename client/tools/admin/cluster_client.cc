@@ -1,13 +1,10 @@
 #include "client/tools/admin/cluster_client.h"
 
 #include <optional>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
-#include "proto/types/error.h"
 
 namespace kvd::client {
 
@@ -25,30 +22,6 @@ absl::StatusOr<Response> ClusterClient::CallAt(const std::string& address,
   return response;
 }
 
-template <class Request, class Response>
-absl::StatusOr<Response> ClusterClient::Anywhere(Method<Request, Response> method,
-                                                 const Request& request) const {
-  auto end = std::chrono::steady_clock::now() + deadline_;
-  while (true) {
-    absl::StatusOr<Response> last = Response();
-    bool moves = false;
-    for (const std::string& address : addresses_) {
-      absl::StatusOr<Response> response = CallAt(address, deadline_, method, request);
-      const absl::Status& status = response.status();
-      if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return response;
-      bool not_leader = ReasonOf(status) == ErrorReason::kNotLeader;
-      moves = moves || not_leader;
-      // A store's own error names the cause, which a store that is down cannot.
-      if ((moves && !not_leader) || ReasonOf(last.status()) == ErrorReason::kPermissionsUnknown)
-        continue;
-      last = WithPrefix(status, address, ": ");
-    }
-    constexpr auto kPause = std::chrono::milliseconds(50);
-    if (!moves || std::chrono::steady_clock::now() + kPause >= end) return last;
-    std::this_thread::sleep_for(kPause);
-  }
-}
-
 std::chrono::milliseconds ClusterClient::ShortTimeout() const {
   return std::min<std::chrono::milliseconds>(deadline_, std::chrono::seconds(3));
 }
@@ -58,7 +31,7 @@ absl::StatusOr<v1::StatusResponse> ClusterClient::StatusOf(const std::string& ad
 }
 
 absl::StatusOr<v1::MembersResponse> ClusterClient::Members() {
-  return Anywhere(&v1::Cluster::Stub::Members, v1::MembersRequest());
+  return Stores().Call(&v1::Cluster::Stub::Members, {}, {.awaits_stores = false});
 }
 
 absl::StatusOr<v1::GroupStatus> ClusterClient::Group(uint64_t group) {
@@ -88,12 +61,12 @@ absl::StatusOr<v1::GroupStatus> ClusterClient::Group(uint64_t group) {
 
 absl::StatusOr<v1::ChangeMembershipResponse> ClusterClient::Change(
     const v1::ChangeMembershipRequest& request) {
-  return Anywhere(&v1::Cluster::Stub::ChangeMembership, request);
+  return Stores().Call(&v1::Cluster::Stub::ChangeMembership, request, LongCall());
 }
 
 absl::StatusOr<v1::TransferLeadershipResponse> ClusterClient::Transfer(
     const v1::TransferLeadershipRequest& request) {
-  return Anywhere(&v1::Cluster::Stub::TransferLeadership, request);
+  return Stores().Call(&v1::Cluster::Stub::TransferLeadership, request, LongCall());
 }
 
 absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(
@@ -101,7 +74,7 @@ absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(
   v1::StartVerificationRequest request;
   request.set_previous_verification_id(previous_id);
   request.set_group_id(group);
-  return Anywhere(&v1::Cluster::Stub::StartVerification, request);
+  return Stores().Call(&v1::Cluster::Stub::StartVerification, request, LongCall());
 }
 
 absl::StatusOr<v1::GetVerificationResponse> ClusterClient::VerificationOf(

@@ -1,4 +1,5 @@
-// Blocking calls of the Cluster service, at whichever of the given stores answers.
+// Blocking calls of the Cluster service, at whichever of the given stores answers. They fail at
+// once if all stores are down.
 #pragma once
 
 #include <grpcpp/client_context.h>
@@ -8,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/lib/connection/time_max.h"
+#include "client/lib/connection/any_store.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 
@@ -49,10 +50,8 @@ class ClusterClient {
   template <class Request, class Response>
   absl::StatusOr<Response> CallAt(const std::string& address, std::chrono::milliseconds timeout,
                                   Method<Request, Response> method, const Request& request) const;
-  // Tries the addresses in turn until one can be reached; again, until the deadline, while the
-  // one that is asked, and so did nothing, does not lead.
-  template <class Request, class Response>
-  absl::StatusOr<Response> Anywhere(Method<Request, Response> method, const Request& request) const;
+  AnyStore Stores() const { return {addresses_, deadline_, security_}; }
+  CallOptions LongCall() const { return {.takes = deadline_, .awaits_stores = false}; }
 
   // For a call to one store that may be down: at most three seconds.
   std::chrono::milliseconds ShortTimeout() const;
