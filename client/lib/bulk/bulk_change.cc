@@ -1,7 +1,9 @@
 #include "client/lib/bulk/bulk_change.h"
 
+#include <future>
 #include <random>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/cord.h"
@@ -100,25 +102,24 @@ absl::Status BulkChange::Begin(uint64_t rows, uint64_t bytes) {
     }
     std::this_thread::sleep_for(kBulkRetryPause);
   }
-  keeper_ = std::async(std::launch::async, &BulkChange::KeepAlive, this, state_.change_id(),
-                       stop_keeper_.get_future());
+  keeper_ = std::make_unique<PeriodicThread>(
+      kKeepChangeInterval, kKeepChangeInterval,
+      [this, id = state_.change_id(), open = true]() mutable { open = open && KeepAlive(id); });
   return absl::OkStatus();
 }
 
-void BulkChange::KeepAlive(uint64_t id, const std::future<void>& stop) {
+bool BulkChange::KeepAlive(uint64_t id) {
+  if (!CheckCancelled().ok()) {
+    // An idle exclusive change would block other writers until its timeout.
+    v1::CancelChangeRequest cancel;
+    cancel.set_change_id(id);
+    return !connection_->stores.Call(&Stub::CancelChange, cancel).ok();
+  }
   v1::KeepChangeRequest request;
   request.set_change_id(id);
-  while (stop.wait_for(kKeepChangeInterval) == std::future_status::timeout) {
-    if (!CheckCancelled().ok()) {
-      // An idle exclusive change would block other writers until its timeout.
-      v1::CancelChangeRequest cancel;
-      cancel.set_change_id(id);
-      if (connection_->stores.Call(&Stub::CancelChange, cancel).ok()) return;
-      continue;
-    }
-    // The next request of the change reports any failure.
-    connection_->stores.Call(&Stub::KeepChange, request).IgnoreError();
-  }
+  // The next request of the change reports any failure.
+  connection_->stores.Call(&Stub::KeepChange, request).IgnoreError();
+  return true;
 }
 
 void BulkChange::Report() const {
@@ -218,19 +219,14 @@ BulkChange::Response BulkChange::SendCancel() {
 }
 
 void BulkChange::Close() {
-  if (!keeper_.valid()) return;
-  if (process_.forked()) {
-    // The thread is the parent's, and cannot be joined.
-    // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new)
-    new std::future<void>(std::move(keeper_));
-    return;
-  }
-  stop_keeper_.set_value();
+  // After a fork the thread is the parent's, and cannot be joined.
+  if (process_.forked()) std::ignore = keeper_.release();
+  if (keeper_ == nullptr) return;
   bool over = state_.state() == v1::ChangeResponse::COMMITTED ||
               state_.state() == v1::ChangeResponse::CANCELLED;
   // If the request fails, the change ends at its timeout.
   if (!over && !cancel_sent_) SendCancel().IgnoreError();
-  keeper_.get();
+  keeper_.reset();
 }
 
 }  // namespace kvd::client

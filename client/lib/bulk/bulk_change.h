@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <future>
 #include <memory>
 
 #include "client/lib/bulk/bulk_connection.h"
@@ -10,6 +9,7 @@
 #include "client/lib/connection/process_mark.h"
 #include "kvd/bulk.h"
 #include "kvd/v1/bulk.grpc.pb.h"
+#include "proto/foundation/runtime/periodic_thread.h"
 
 namespace kvd::client {
 
@@ -58,7 +58,8 @@ class BulkChange {
   // After an error in Publish: OK if the change has committed nevertheless.
   absl::Status Resolve(const absl::Status& error);
   Response SendCancel();
-  void KeepAlive(uint64_t id, const std::future<void>& stop);
+  // Returns false once it has cancelled the change instead.
+  bool KeepAlive(uint64_t id);
   void Report() const;
 
   const ProcessMark process_;
@@ -68,8 +69,7 @@ class BulkChange {
   v1::ChangeResponse state_;  // the latest response
   BulkProgress progress_;
   bool cancel_sent_ = false;
-  std::promise<void> stop_keeper_;
-  std::future<void> keeper_;
+  std::unique_ptr<PeriodicThread> keeper_;
 };
 
 }  // namespace kvd::client

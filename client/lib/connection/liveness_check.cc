@@ -63,27 +63,15 @@ bool LivenessCheck::IsFrozen() {
 
 CallWatchdog::CallWatchdog(LivenessCheck check, grpc::ClientContext* call) {
   if (!check.enabled()) return;
-  thread_ = std::thread([this, call, check = std::move(check)]() mutable {
-    std::unique_lock lock(mutex_);
-    while (!stopped_.wait_for(lock, LivenessCheck::kPollInterval, [this] { return stopping_; })) {
-      cancelled_ = check.IsFrozen();
-      if (cancelled_) return call->TryCancel();
-    }
-  });
-}
-
-void CallWatchdog::Stop() {
-  if (!thread_.joinable()) return;
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  stopped_.notify_one();
-  thread_.join();
+  auto poll = [this, call, check = std::move(check)]() mutable {
+    cancelled_ = cancelled_ || check.IsFrozen();
+    if (cancelled_) call->TryCancel();
+  };
+  thread_.emplace(LivenessCheck::kPollInterval, LivenessCheck::kPollInterval, std::move(poll));
 }
 
 grpc::Status CallWatchdog::Finish(const grpc::Status& status) {
-  Stop();
+  thread_.reset();
   bool frozen = cancelled_ && status.error_code() == grpc::StatusCode::CANCELLED;
   return frozen ? LivenessCheck::FrozenError() : status;
 }

@@ -8,15 +8,13 @@
 #include <grpcpp/client_context.h>
 
 #include <chrono>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "proto/foundation/runtime/grpc/channel.h"
+#include "proto/foundation/runtime/periodic_thread.h"
 
 namespace kvd::client {
 
@@ -57,19 +55,13 @@ class LivenessCheck {
 class CallWatchdog {
  public:
   CallWatchdog(LivenessCheck check, grpc::ClientContext* call);
-  ~CallWatchdog() { Stop(); }
 
   // Takes the status of the call, and replaces a cancellation by its cause.
   grpc::Status Finish(const grpc::Status& status);
 
  private:
-  void Stop();
-
-  std::mutex mutex_;
-  std::condition_variable stopped_;
-  bool stopping_ = false;
   bool cancelled_ = false;
-  std::thread thread_;
+  std::optional<PeriodicThread> thread_;
 };
 
 }  // namespace kvd::client

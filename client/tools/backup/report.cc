@@ -1,15 +1,17 @@
 #include "client/tools/backup/report.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <random>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/foundation/runtime/periodic_thread.h"
 #include "proto/types/error_rules.h"
 
 namespace kvd::backup {
@@ -37,23 +39,17 @@ class Reporter {
     base_.set_attempt(uint64_t{random()} << 32 | random());
     base_.set_interval_s(std::min(options.every_s != 0 ? options.every_s : options.keep_history_s,
                                   kIntervalSecondsMax));
-    thread_ = std::thread([this] { SendProgress(); });
+    thread_.emplace(Clock::duration::zero(), kReportInterval, [this] { SendProgress(); });
   }
-  ~Reporter() { Stop(); }
-  Reporter(const Reporter&) = delete;
-  Reporter& operator=(const Reporter&) = delete;
 
   // Thread-safe.
-  void NoteRows(uint64_t rows) {
-    MutexLock lock(&mutex_);
-    unsent_ = unsent_ || rows != rows_;
-    rows_ = rows;
-  }
+  void NoteRows(uint64_t rows) { rows_ = rows; }
 
   // Sends the outcome. Once.
   absl::Status Finish(const absl::StatusOr<std::vector<Link>>& made) {
+    thread_.reset();
     v1::BackupReport report = base_;
-    report.set_rows(Stop());
+    report.set_rows(rows_);
     if (made.ok()) {
       report.set_state(v1::BackupReport::COMPLETED);
       report.set_timestamp(made->back().timestamp);
@@ -84,45 +80,21 @@ class Reporter {
   }
 
   void SendProgress() {
+    // Checking the earlier backups of a large chain takes long, and saves no row.
+    const std::pair<uint64_t, uint64_t> progress(rows_, checker_->progress());
+    if (progress == delivered_) return;
     v1::BackupReport report = base_;
     report.set_state(v1::BackupReport::RUNNING);
-    uint64_t checked = checker_->progress();
-    for (bool due = true;;) {
-      bool delivered = !due || Send(report, ShortDeadline()).ok();
-      MutexLock lock(&mutex_);
-      for (auto next = Clock::now() + kReportInterval; !stopped_ && Clock::now() < next;)
-        changed_.WaitFor(&mutex_, next - Clock::now());
-      if (stopped_) return;
-      // Checking the earlier backups of a large chain takes long, and saves no row.
-      uint64_t before = std::exchange(checked, checker_->progress());
-      due = unsent_ || !delivered || checked != before;
-      unsent_ = false;
-      report.set_rows(rows_);
-    }
-  }
-
-  // Returns the number of rows.
-  uint64_t Stop() {
-    uint64_t rows = 0;
-    {
-      MutexLock lock(&mutex_);
-      stopped_ = true;
-      rows = rows_;
-    }
-    changed_.NotifyAll();
-    if (thread_.joinable()) thread_.join();
-    return rows;
+    report.set_rows(progress.first);
+    if (Send(report, ShortDeadline()).ok()) delivered_ = progress;
   }
 
   client::AnyStore* const stores_;
   const DataChecker* const checker_;
   v1::BackupReport base_;  // the fields that all reports share; constant once the thread runs
-  Mutex mutex_;
-  ConditionVariable changed_;
-  uint64_t rows_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool unsent_ ABSL_GUARDED_BY(mutex_) = false;
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
+  std::atomic<uint64_t> rows_ = 0;
+  std::optional<std::pair<uint64_t, uint64_t>> delivered_;  // only the thread uses it
+  std::optional<PeriodicThread> thread_;
 };
 
 }  // namespace

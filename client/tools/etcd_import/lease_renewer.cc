@@ -19,16 +19,10 @@ constexpr size_t kRenewalsInFlightMax = 500;
 LeaseRenewer::LeaseRenewer(std::vector<std::string> addresses, Security security, Metadata metadata)
     : metadata_(std::move(metadata)),
       stores_(std::move(addresses), kRenewalTryMax, std::move(security)),
-      thread_([this] { Run(); }) {}
-
-LeaseRenewer::~LeaseRenewer() {
-  {
-    MutexLock lock(&mutex_);
-    stops_ = true;
-  }
-  changed_.NotifyOne();
-  thread_.join();
-}
+      thread_(kRenewalTick, kRenewalTick, [this] {
+        // Leases that are not renewed stay due.
+        Renew(DueAt(Clock::now()), Clock::time_point::min()).IgnoreError();
+      }) {}
 
 void LeaseRenewer::Add(int64_t id, int64_t ttl_s) {
   constexpr int64_t kTtlSecondsCounted = 600;
@@ -52,16 +46,6 @@ absl::Status LeaseRenewer::status() const {
 absl::Status LeaseRenewer::RenewAll(Clock::time_point deadline) {
   absl::Status renewed = Renew(DueAt(Clock::time_point::max()), deadline);
   return renewed.ok() ? status() : renewed;
-}
-
-void LeaseRenewer::Run() {
-  while (true) {
-    // Leases that are not renewed stay due.
-    Renew(DueAt(Clock::now()), Clock::time_point::min()).IgnoreError();
-    MutexLock lock(&mutex_);
-    if (!stops_) changed_.WaitFor(&mutex_, kRenewalTick);
-    if (stops_) return;
-  }
 }
 
 std::vector<int64_t> LeaseRenewer::DueAt(Clock::time_point time) const {

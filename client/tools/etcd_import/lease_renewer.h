@@ -3,19 +3,17 @@
 #pragma once
 
 #include <map>
-#include <thread>
 #include <vector>
 
 #include "client/tools/etcd_import/generic_call.h"
 #include "proto/foundation/runtime/mutex.h"
+#include "proto/foundation/runtime/periodic_thread.h"
 
 namespace kvd::etcd_import {
 
 class LeaseRenewer {
  public:
   LeaseRenewer(std::vector<std::string> addresses, Security security, Metadata metadata);
-  // Stops.
-  ~LeaseRenewer();
 
   // Requires: the lease exists in kvd.
   void Add(int64_t id, int64_t ttl_s);
@@ -31,7 +29,6 @@ class LeaseRenewer {
     Clock::time_point due;
   };
 
-  void Run();
   std::vector<int64_t> DueAt(Clock::time_point time) const;
   absl::Status Renew(const std::vector<int64_t>& ids, Clock::time_point deadline);
   void OnRenewed(int64_t id, int64_t ttl_s);
@@ -39,11 +36,9 @@ class LeaseRenewer {
   const Metadata metadata_;
   client::AnyStore stores_;
   mutable Mutex mutex_;
-  ConditionVariable changed_;
   std::map<int64_t, Lease> leases_ ABSL_GUARDED_BY(mutex_);
   absl::Status status_ ABSL_GUARDED_BY(mutex_);
-  bool stops_ ABSL_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace kvd::etcd_import

@@ -16,11 +16,8 @@ ChainHold::ChainHold(const Link& link, bool remote) : archive_(link.archive), ch
   // A lock protects a local backup, whose directory may be read-only.
   if (chain_ == 0 || (!remote && IsLocal(link.manifest))) return;
   status_ = Renew();
-  renewer_ = std::async(std::launch::async, [this, stop = stop_.get_future()] {
-    while (stop.wait_for(std::chrono::milliseconds(kHoldRenewalMillis)) ==
-           std::future_status::timeout)
-      Renew().IgnoreError();
-  });
+  constexpr std::chrono::milliseconds kInterval(kHoldRenewalMillis);
+  renewer_.emplace(kInterval, kInterval, [this] { Renew().IgnoreError(); });
 }
 
 absl::Status ChainHold::Renew() {
@@ -32,9 +29,8 @@ absl::Status ChainHold::Renew() {
 }
 
 void ChainHold::Release() {
-  if (!renewer_.valid()) return;
-  stop_.set_value();
-  renewer_.get();
+  if (!renewer_) return;
+  renewer_.reset();
   // Otherwise they expire.
   if (!names_.empty()) archive_.objects->Delete(names_).IgnoreError();
 }

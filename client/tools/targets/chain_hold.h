@@ -1,11 +1,12 @@
 // Keeps the retention and `backup prune`, of any cluster, from deleting a chain while it is read.
 #pragma once
 
-#include <future>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "proto/archive/catalog.h"
+#include "proto/foundation/runtime/periodic_thread.h"
 
 namespace kvd::backup {
 
@@ -29,8 +30,7 @@ class ChainHold {
   const uint64_t chain_;
   std::vector<std::string> names_;  // of the written holds
   absl::Status status_;
-  std::promise<void> stop_;
-  std::future<void> renewer_;
+  std::optional<PeriodicThread> renewer_;
 };
 
 // This machine's time, as a timestamp.
