@@ -48,12 +48,8 @@ void HiddenPurge::Run() {
     *page = FindPage(engine->base(), engine->group(), hidden, from);
     return false;
   };
-  auto found = [this, loop = replica_.loop, alive = replica_.lifetime.Observe(), page] {
-    // Without a worker, the next page would otherwise be read within this call.
-    loop->Post([this, alive, page] {
-      if (!alive.expired()) Delete(*page);
-    });
-  };
+  // Without a worker, the next page would otherwise be read within this call.
+  auto found = Posted(replica_.loop, replica_.lifetime.Bind([this, page] { Delete(*page); }));
   LoopWorker(replica_.loop, replica_.options.layer_worker).Run(std::move(find), std::move(found));
 }
 

@@ -68,9 +68,7 @@ LaneSet::LaneSet(const NodeContext& node, const std::vector<service::Forwarder*>
     lanes_.push_back(std::make_unique<Lane>(i, surroundings, forwarders[i]));
     lanes_.back()->router().on_outdated = [this, alive = node_.lifetime] {
       if (!IsElsewhere(node_.loop)) return node_.report_soon();
-      node_.loop->Post([this, alive] {
-        if (!alive.expired()) node_.report_soon();
-      });
+      node_.loop->Post(alive.Bind([this] { node_.report_soon(); }));
     };
   }
   for (auto& lane : lanes_) lane->Connect(lanes_);

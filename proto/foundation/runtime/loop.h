@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "proto/foundation/runtime/random.h"
@@ -58,5 +59,14 @@ class Loop {
  private:
   const Loop* visitor_ = nullptr;
 };
+
+// Returns a callback that any thread may call. It posts a call of `callback`, with copies of its
+// arguments, to the loop.
+template <class Callback>
+auto Posted(Loop* loop, Callback callback) {
+  return [loop, callback = std::move(callback)](auto... arguments) {
+    loop->Post([callback, ... arguments = std::move(arguments)] { callback(arguments...); });
+  };
+}
 
 }  // namespace kvd

@@ -30,13 +30,8 @@ void StepSender::Send(GroupId group, std::string step, Retry retry, Done done) {
 
 void StepSender::Try(uint64_t id) {
   const Call& call = calls_.at(id);
-  auto received = [this, loop = loop_, alive = lifetime_.Observe(),
-                   id](absl::StatusOr<wire::StoreResponse> response) {
-    loop->Post([this, alive, id, response = std::move(response)] {
-      if (!alive.expired()) OnResponse(id, response);
-    });
-  };
-  caller_->ToLeader(call.group, call.request, kBulkStepTimeout, std::move(received));
+  auto received = lifetime_.Bind([this, id](const auto& response) { OnResponse(id, response); });
+  caller_->ToLeader(call.group, call.request, kBulkStepTimeout, Posted(loop_, received));
 }
 
 void StepSender::OnResponse(uint64_t id, const absl::StatusOr<wire::StoreResponse>& response) {

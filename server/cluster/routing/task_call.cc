@@ -8,13 +8,9 @@ constexpr Duration kTaskCallTimeout = std::chrono::seconds(4);
 
 struct PendingBackupTask : std::enable_shared_from_this<PendingBackupTask> {
   void Send() {
-    auto respond = [on = loop,
-                    weak = weak_from_this()](absl::StatusOr<wire::StoreResponse> response) {
-      on->Post([weak, response = std::move(response)] {
-        if (auto self = weak.lock()) self->OnResponse(response);
-      });
-    };
-    send(request, std::move(respond));
+    send(request, Posted(loop, [weak = weak_from_this()](const auto& response) {
+           if (auto self = weak.lock()) self->OnResponse(response);
+         }));
   }
 
   void OnResponse(const absl::StatusOr<wire::StoreResponse>& response) {

@@ -96,9 +96,7 @@ void ScheduleDriver::Log() {
     logging_ = false;
     ended_ = removes || !status.ok();
     // Not from within the application of the entry.
-    context_.loop->Post([this, alive] {
-      if (!alive.expired()) Tick();
-    });
+    context_.loop->Post(alive.Bind([this] { Tick(); }));
   };
   context_.log->Propose(ScheduleMachine::kByte + record_.SerializeAsString(), logged);
 }

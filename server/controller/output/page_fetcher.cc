@@ -64,9 +64,8 @@ void PageFetcher::Send(uint32_t index, bool urgent) {
                      if (alive.expired()) return;
                      if (response.ok()) return OnResponse(index, response);
                      // An error can be reported before ToStore has returned.
-                     loop_->Post([this, alive, index, status = response.status()] {
-                       if (!alive.expired()) OnResponse(index, status);
-                     });
+                     loop_->Post(alive.Bind(
+                         [this, index, status = response.status()] { OnResponse(index, status); }));
                    });
 }
 

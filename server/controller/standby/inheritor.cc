@@ -84,12 +84,8 @@ void Inheritor::Send(const InheritedChange& change, bool required) {
     on_progress_();
   };
   busy_ = true;
-  context_.serve(change.request, [loop = context_.loop, alive = lifetime_.Observe(),
-                                  take](const absl::StatusOr<wire::StoreResponse>& response) {
-    loop->Post([alive, take, status = response.status()] {
-      if (!alive.expired()) take(status);
-    });
-  });
+  auto served = lifetime_.Bind([take](const auto& response) { take(response.status()); });
+  context_.serve(change.request, Posted(context_.loop, served));
 }
 
 void Inheritor::CompleteBatch() {

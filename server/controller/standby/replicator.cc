@@ -88,11 +88,10 @@ void RequestOffer(const StandbyContext& context, const internal::v1::PrimaryAddr
   request.set_nonce(context.cluster->identity().birth);
   *wrapped.mutable_offer() = std::move(request);
   SenderTo(context.caller, primary, std::chrono::seconds(3))(
-      WrapStandby(wrapped), [loop = context.loop, done = std::move(done)](const auto& response) {
-        loop->Post([done, parsed = UnwrapStandby(response)] {
-          parsed.ok() ? done(parsed->offer()) : done(parsed.status());
-        });
-      });
+      WrapStandby(wrapped), Posted(context.loop, [done = std::move(done)](const auto& response) {
+        auto parsed = UnwrapStandby(response);
+        parsed.ok() ? done(parsed->offer()) : done(parsed.status());
+      }));
 }
 
 // The operator's addresses come first. The advertised ones may be unreachable from here.

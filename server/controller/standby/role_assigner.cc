@@ -82,13 +82,9 @@ void RoleAssigner::Assign(GroupId id) {
       group.assigned = response->assigned();
     if (progress) on_progress_();
   };
-  context_.caller->ToLeader(
-      id, WrapStandby(request), std::chrono::seconds(2),
-      [loop = context_.loop, alive = lifetime_.Observe(), take](const auto& response) {
-        loop->Post([alive, take, parsed = UnwrapStandby(response)] {
-          if (!alive.expired()) take(parsed);
-        });
-      });
+  auto assigned = lifetime_.Bind([take](const auto& response) { take(UnwrapStandby(response)); });
+  context_.caller->ToLeader(id, WrapStandby(request), std::chrono::seconds(2),
+                            Posted(context_.loop, assigned));
 }
 
 bool RoleAssigner::HasEpoch(GroupId group) const {

@@ -74,9 +74,7 @@ void LargeValues::CollectGarbage() {
   worker_->Run(MakeJob([this, pass = storage::BlobGc(engine, {.find_garbage = examining_}),
                         spare = spare_bytes_, loop = loop_, alive = lifetime_.Observe()]() mutable {
     if (*spare != 0 && pass.Step(*spare)) return true;
-    loop->Post([this, alive, examined = pass.examined_bytes()] {
-      if (!alive.expired()) OnCollected(examined);
-    });
+    loop->Post(alive.Bind([this, examined = pass.examined_bytes()] { OnCollected(examined); }));
     return false;
   }));
 }

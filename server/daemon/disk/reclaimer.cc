@@ -202,15 +202,13 @@ void Reclaimer::Run(std::unique_ptr<Job> job) {
 }
 
 std::function<void()> Reclaimer::WhenDone() {
-  return [this, loop = loop_, alive = lifetime_.Observe()] {
-    loop->Post([this, alive] {
-      if (alive.expired()) return;
-      running_ = false;
-      Duration pause =
-          std::clamp<Duration>(kPauseFactor * (loop_->Now() - began_), kPauseMin, kPauseMax);
-      next_ = loop_->Now() + pause;
-    });
+  auto done = [this] {
+    running_ = false;
+    Duration pause =
+        std::clamp<Duration>(kPauseFactor * (loop_->Now() - began_), kPauseMin, kPauseMax);
+    next_ = loop_->Now() + pause;
   };
+  return Posted(loop_, lifetime_.Bind(done));
 }
 
 }  // namespace kvd::server

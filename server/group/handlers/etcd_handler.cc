@@ -54,13 +54,8 @@ void EtcdHandler::Tick() {
     revoke.mutable_revoke()->set_id(*id);
     revoke.mutable_revoke()->set_granted(granted.value());
     // A revoke that was rejected, for a lock or for a full disk, is due again.
-    log_->Submit(Wrap(revoke),
-                 [this, alive = replica_.lifetime.Observe(), id = *id, granted](const auto&) {
-                   if (alive.expired()) return;
-                   replica_.loop->Post([this, alive, id, granted] {
-                     if (!alive.expired()) RetryRevoke(id, granted);
-                   });
-                 });
+    auto retry = [this, id = *id, granted](const auto&) { RetryRevoke(id, granted); };
+    log_->Submit(Wrap(revoke), Posted(replica_.loop, replica_.lifetime.Bind(retry)));
   }
 }
 

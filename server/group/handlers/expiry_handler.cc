@@ -198,9 +198,7 @@ void ExpiryHandler::ProposeExpire() {
                     replica_.events.on_shards_changed();
                   if (!result.ok() || !result->more) return;
                   // Other requests run before the next deletions.
-                  replica_.loop->Post([this, alive] {
-                    if (!alive.expired()) Tick();
-                  });
+                  replica_.loop->Post(alive.Bind([this] { Tick(); }));
                 });
   *at_once = false;
 }

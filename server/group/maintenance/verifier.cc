@@ -109,18 +109,15 @@ void Verifier::Begin(uint64_t id, GroupId group, Index index, std::unique_ptr<st
   kept.verification.id = id;
   kept.verification.index = index;
   kept.cancelled = std::make_shared<std::atomic<bool>>(false);
-  auto report = [this, loop = loop_, alive = lifetime_.Observe()](const Verification& told) {
-    loop->Post([this, alive, told] {
-      if (alive.expired()) return;
-      for (Kept& kept : kept_) {
-        if (kept.verification.id == told.id) kept.verification = told;
-      }
-      if (told.done && told.damaged() == 0) intact_series_ = told.id & kVerificationSeriesMask;
-      if (told.done && !told.state_damage().empty() && on_damage) {
-        on_damage(absl::DataLossError(told.state_damage()));
-      }
-    });
+  auto take = [this](const Verification& told) {
+    for (Kept& kept : kept_) {
+      if (kept.verification.id == told.id) kept.verification = told;
+    }
+    if (told.done && told.damaged() == 0) intact_series_ = told.id & kVerificationSeriesMask;
+    if (told.done && !told.state_damage().empty() && on_damage)
+      on_damage(absl::DataLossError(told.state_damage()));
   };
+  auto report = Posted(loop_, lifetime_.Bind(take));
   bool checks_files = make_check_ && intact_series_ != (id & kVerificationSeriesMask);
   // Made now, while the state is that of the index.
   auto job = std::make_unique<VerifyJob>(kept.verification, group, std::move(view), safe_point,
