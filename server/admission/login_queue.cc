@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/base/check.h"
 #include "proto/types/error.h"
 
 namespace kvd::admission {
@@ -69,6 +70,7 @@ void LoginQueue::StartNext() {
   next_host->turn = next->turn = ++turns_;
   auto check = std::make_shared<Check>(std::move(next->checks.front()));
   next->checks.pop_front();
+  KVD_CHECK(running_ == nullptr && !check->callers.empty());
   running_ = check;
   std::exchange(check->attempt.check, nullptr)([this, check](const absl::Status& result) {
     if (absl::IsUnauthenticated(result))

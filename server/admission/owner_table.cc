@@ -80,6 +80,7 @@ void OwnerTable::Sweep() {
     bool used = !owner.connections.empty() || owner.scheduled || owner.writer_periods > 0;
     bool named = owner.kind == OwnerKind::kUser || owner.kind == OwnerKind::kKeyspace;
     if (used || named) return false;
+    KVD_CHECK(owner.waiting == 0 && owner.buffered_bytes == 0 && owner.memory.bytes == 0);
     by_id_.erase(owner.id);
     if (owner.twin != nullptr) owner.twin->twin = nullptr;
     if (owner.kind == OwnerKind::kConnection) past_anonymous_usage_.Add(owner.past_usage);

@@ -63,11 +63,13 @@ bool RequestQueue::HasCapacity(const Owner& owner, WorkClass work) const {
   if (owner.running == 0) return true;
   if (work == WorkClass::kWrite && RecentWrites(owner) >= WindowOf(owner, window_.limit()))
     return false;
+  KVD_CHECK(active_ > 0);
   size_t share = std::max(options_.requests_min, options_.requests / active_);
   return owner.running < share && owner.running_bytes < options_.bytes_each * share;
 }
 
 void RequestQueue::NoteActivity(const Owner& owner, bool was_active) {
+  KVD_CHECK(!was_active || active_ > 0);
   if (owner.active() != was_active) was_active ? --active_ : ++active_;
 }
 
@@ -103,6 +105,7 @@ void RequestQueue::EndPauses() {
 }
 
 void RequestQueue::MakeReady(Owner* owner) {
+  KVD_CHECK(owner->scheduled);
   Duration& loop_time = owner->principal().loop_time;
   loop_time = std::max(loop_time, virtual_time_);
   ready_.emplace(loop_time, arrivals_++, owner);
@@ -157,7 +160,7 @@ RequestQueue::Slot RequestQueue::Begin(Owner* owner, const Cost& cost) {
 void RequestQueue::End(Owner* owner, const Slot& slot, bool succeeded) {
   if (slot.work == WorkClass::kContinuation) return;
   if (slot.work == WorkClass::kRenewal) {
-    KVD_CHECK(owner->renewals > 0);
+    KVD_CHECK(owner->renewals > 0 && renewals_ >= owner->renewals);
     --owner->renewals;
     --renewals_;
     return Schedule(owner);
@@ -167,7 +170,10 @@ void RequestQueue::End(Owner* owner, const Slot& slot, bool succeeded) {
   owner->running_bytes -= slot.bytes;
   NoteActivity(*owner, true);
   if (slot.work == WorkClass::kWrite) {
-    if (epoch_ - slot.epoch < 2) owner->recent_writes[slot.epoch % 2] -= WriteUnits(slot);
+    if (epoch_ - slot.epoch < 2) {
+      KVD_CHECK(owner->recent_writes[slot.epoch % 2] >= WriteUnits(slot));
+      owner->recent_writes[slot.epoch % 2] -= WriteUnits(slot);
+    }
     if (succeeded && owner->writer_periods > 0) {
       owner->writes.completed += WriteUnits(slot);
       owner->writes.latency += Now() - slot.began;
@@ -197,7 +203,9 @@ void RequestQueue::PaceLargeResponse(Owner* owner, size_t bytes, bool has_backlo
 
 Task RequestQueue::TakeTask(Owner* owner, size_t work) {
   std::list<Connection*>& turns = owner->turns[work];
+  KVD_CHECK(owner->waiting > 0 && !turns.empty());
   std::list<Task>& tasks = turns.front()->waiting[work];
+  KVD_CHECK(!tasks.empty());
   Task task = spare_tasks_.TakeFirst(&tasks);
   if (tasks.empty()) {
     spare_turns_.TakeFirst(&turns);
@@ -226,6 +234,7 @@ void RequestQueue::RunTurn(Owner* owner, size_t work) {
 void RequestQueue::RunOne() {
   auto [loop_time, arrival, owner] = ready_.top();
   ready_.pop();
+  KVD_CHECK(owner->scheduled && loop_time >= virtual_time_);
   virtual_time_ = loop_time;
   // The share may have become smaller since the owner was scheduled.
   if (size_t work = NextClass(*owner); work != kWorkClasses) RunTurn(owner, work);
@@ -248,6 +257,7 @@ void RequestQueue::AdjustWindow() {
   for (Owner* owner : writers_) {
     if (new_epoch) owner->recent_writes[epoch_ % 2] = 0;
     owner->writes = {.peak = RecentWrites(*owner)};
+    KVD_CHECK(owner->writer_periods > 0);
     --owner->writer_periods;
   }
   window_.Adjust(samples);
@@ -269,6 +279,32 @@ void RequestQueue::Sweep() {
   }
   sweep_timer_ =
       table_.owners().empty() ? nullptr : loop_->After(kSweepInterval, [this] { Sweep(); });
+}
+
+void RequestQueue::CheckState() const {
+  size_t active = 0, renewals = 0, buffered = 0, reserved = 0;
+  for (const auto& [key, owner] : table_.owners()) {
+    size_t waiting = 0;
+    for (size_t work = 0; work < kWorkClasses; ++work) {
+      for (const Connection* connection : owner->turns[work]) {
+        KVD_CHECK(connection->owner == owner && !connection->waiting[work].empty());
+        waiting += connection->waiting[work].size();
+      }
+    }
+    KVD_CHECK(owner->waiting == waiting);
+    KVD_CHECK(owner->running > 0 || owner->running_bytes == 0);
+    KVD_CHECK(owner->twin == nullptr || owner->twin->twin == owner.get());
+    // A task that cannot start waits for a request in flight, whose end schedules its owner.
+    KVD_CHECK(waiting == 0 || draining_ || owner->scheduled ||
+              owner->running + owner->renewals > 0);
+    active += owner->active() ? 1 : 0;
+    renewals += owner->renewals;
+    buffered += owner->buffered_bytes;
+    reserved +=
+        (owner->kind == OwnerKind::kForwarded ? forwarded_memory_ : memory_).BytesOf(owner->memory);
+  }
+  KVD_CHECK(active == active_ && renewals == renewals_);
+  KVD_CHECK(buffered == buffered_ && buffered + reserved == memory_bytes());
 }
 
 void RequestQueue::StopLimiting() {

@@ -94,6 +94,8 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   }
   // Whether no request waits or holds any resource.
   bool idle() const { return active_ == 0 && renewals_ == 0 && memory_bytes() == 0; }
+  // Compares all counters with the owners. For tests and the simulator, between tasks.
+  void CheckState() const;
 
  private:
   friend class Ticket;

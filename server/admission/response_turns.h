@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/runtime/loop.h"
 
 namespace kvd::admission {
@@ -24,6 +25,7 @@ class ResponseTurns {
   // Once for each response that was started.
   void End(const std::string& owner, size_t bytes) {
     auto& [started, waiting] = owners_.at(owner);
+    KVD_CHECK(started >= bytes);
     started -= bytes;
     while (!waiting.empty() && (started == 0 || started + waiting.front().first <= kBytesMax)) {
       started += waiting.front().first;

@@ -42,6 +42,7 @@ void StreamMemory::Stream::Add(size_t bytes) {
 void StreamMemory::Stream::Return(size_t bytes) {
   KVD_CHECK(bytes_ >= bytes);
   Account& account = account_->second;
+  KVD_CHECK(account.bytes >= bytes_ && pool_.bytes_ >= account.bytes);
   bytes_ -= bytes;
   account.bytes -= bytes;
   pool_.bytes_ -= bytes;

@@ -43,7 +43,8 @@ absl::Status Ticket::CheckBuffers(size_t more) const {
 }
 
 void Ticket::ReturnBuffers(size_t bytes) {
-  KVD_CHECK(buffered_ >= bytes);
+  KVD_CHECK(buffered_ >= bytes && owner().buffered_bytes >= buffered_);
+  KVD_CHECK(queue().buffered_ >= owner().buffered_bytes);
   buffered_ -= bytes;
   owner().buffered_bytes -= bytes;
   queue().buffered_ -= bytes;

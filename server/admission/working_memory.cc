@@ -11,7 +11,7 @@ void WorkingMemory::Reservation::Set(size_t bytes, bool overdraft) {
   if (pool_.overdraft_ == this) {
     pool_.overdraft_ = nullptr;
   } else {
-    KVD_CHECK(account_.bytes >= bytes_);
+    KVD_CHECK(account_.bytes >= bytes_ && pool_.bytes_ >= account_.bytes);
     account_.bytes -= bytes_;
     pool_.bytes_ -= bytes_;
   }
@@ -39,6 +39,8 @@ void WorkingMemory::Reservation::Await(size_t bytes, Task granted) {
   Release();
   auto& queue = bytes == kUnknownSize ? account_.waiting_for_overdraft : account_.waiting;
   if (queue.empty() && TryGrow(bytes)) return granted();
+  // A waiter holds nothing, and the end of the overdraft wakes it, so no deadlock is possible.
+  KVD_CHECK(!held() && pool_.overdraft_ != nullptr);
   wanted_ = bytes;
   granted_ = std::move(granted);
   if (queue.empty()) pool_.queues_.push_back(&queue);
@@ -72,6 +74,7 @@ void WorkingMemory::GrantWaiting() {
     overdraft_->Set(overdraft_->bytes_, /*overdraft=*/false);
   for (auto queue = queues_.begin(); queue != queues_.end();) {
     Reservation* first = (*queue)->front();
+    KVD_CHECK(first->granted_ != nullptr);
     if (!first->TryGrow(first->wanted_)) {
       ++queue;
       continue;

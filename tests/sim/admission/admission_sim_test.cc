@@ -18,6 +18,7 @@ class ModelServer {
     queue->set_on_ready([this] {
       loop_.Post([this] {
         if (queue->ready()) queue->RunOne();
+        queue->CheckState();
       });
     });
   }

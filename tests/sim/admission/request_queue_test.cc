@@ -42,6 +42,7 @@ class RequestQueueTest : public testing::Test {
   std::string Run(Duration pauses = milliseconds(20)) {
     do {
       while (queue_->ready()) queue_->RunOne();
+      queue_->CheckState();
       scheduler_.RunUntil(scheduler_.now() + pauses);
     } while (queue_->ready());
     return std::exchange(started_, "");

@@ -96,6 +96,7 @@ void BusyStore::RunSoon() {
     in_turn_ = true;
     for (Duration used{}; used < milliseconds(2) && queue_->ready(); used += options_.request)
       queue_->RunOne();
+    queue_->CheckState();
     in_turn_ = false;
     RunSoon();
   });
