@@ -118,6 +118,7 @@ absl::Status Applier::ApplyOne(const raft::ApplyItem& item,
 }
 
 void Applier::NoteApplied(const raft::Entry& entry) {
+  KVD_CHECK(entry.index == replica_.meta.applied.index + 1);
   replica_.meta.applied.index = entry.index;
   replica_.meta.applied.term = entry.term;
   replica_.unwritten = true;

@@ -56,6 +56,7 @@ absl::Status Applier::ApplyBatched(const raft::ApplyItem& item,
   uint32_t writes = replica_.RunExecutor(
       {Timestamp(), item.entry->term, *batch},
       [&](Executor& executor) { return CommitBatched(item, std::exchange(plans_, {}), executor); });
+  KVD_CHECK(writes > 0);
   replica_.requests += writes;
   joined_writes_ += writes - 1;
   return absl::OkStatus();
@@ -107,6 +108,8 @@ uint32_t Applier::CommitBatched(const raft::ApplyItem& item, std::list<PlannedWr
     KVD_CHECK(TakeBatched(&rest, &write));
     Timestamp timestamp = std::max(write.timestamp, replica_.meta.clock + 1);
     bool planned = !plans.empty() && plans.front().position == position;
+    // The first pass has read everything, for the timestamp that the write now gets.
+    KVD_CHECK(!planned || (plans.front().complete && plans.front().command.timestamp == timestamp));
     CommandResult result = planned ? executor.CommitWrite(write, timestamp, &plans.front().plan)
                                    : executor.WriteBlind(write, timestamp);
     if (planned) plans.pop_front();

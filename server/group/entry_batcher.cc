@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/foundation/base/check.h"
+
 namespace kvd::shard {
 namespace {
 
@@ -45,6 +47,8 @@ void EntryBatcher::Add(const Command& command, raft::Batching batching) {
   }
   keys_.Add(command);
   reads_ += KeysRead(command);
+  KVD_CHECK(command.kind == CommandKind::kWrite);
+  KVD_CHECK(batching != raft::Batching::kJoin || reads_ <= kBatchedReadsMax);
 }
 
 }  // namespace kvd::shard

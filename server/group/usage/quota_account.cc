@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 
@@ -13,8 +14,9 @@ constexpr uint64_t kQuotaRetryMillis = 20;
 
 // The bytes that a group may write without a measurement. The allowed excess is a tenth of the
 // data, which bounds the cost of measuring for each written byte.
-// Requires: the usage is below both limits.
 uint64_t UnmeasuredMax(const StorageQuota& quota, const StorageUsage& usage) {
+  KVD_CHECK(quota.HistoryOf(usage) < quota.HistoryLimit());
+  KVD_CHECK(!quota.limits_values() || usage.live < quota.bytes);
   uint64_t history = quota.HistoryLimit() - quota.HistoryOf(usage) +
                      std::max(quota.HistoryLimit(), usage.live) / 10;
   if (!quota.limits_values()) return history;

@@ -79,10 +79,15 @@ void UsageMap::Recount() {
     account.complete = true;
     account.oldest_change = kNoChange;
   }
+  std::string_view covered;
   for (const auto& [start, segment] : segments_) {
+    KVD_CHECK(covered <= start && start < segment.end && !segment.accounts.empty());
+    covered = segment.end;
+    KVD_CHECK(segment.last_change <= round_);
     KVD_CHECK(segment.first_change != kNoChange ||
               (segment.known && segment.usage.unmeasured == 0));
     for (QuotaAccount* account : segment.accounts) {
+      KVD_CHECK(start.starts_with(account->quota.prefix));
       account->measured += segment.usage;
       account->complete = account->complete && segment.known;
       account->oldest_change = std::min(account->oldest_change, segment.first_change);
@@ -172,6 +177,7 @@ void UsageMap::Finish(const UsageMeasurement& result, MonotonicTime now) {
   auto found = segments_.find(scanned->start);
   KVD_CHECK(found != segments_.end());
   Segment& segment = found->second;
+  KVD_CHECK(segment.usage.unmeasured >= scanned->unmeasured);
   uint64_t written_since = segment.usage.unmeasured - scanned->unmeasured;
   if (result.next_key) {
     KVD_CHECK(found->first < *result.next_key && *result.next_key < segment.end);
