@@ -15,7 +15,7 @@ kvd_folder(harness DEPS kvd_client_lib_session kvd_server_backup_agent kvd_serve
 kvd_folder(workloads DEPS kvd_check kvd_tests_sim_harness)
 
 # Simulated clusters with their faults and checks.
-kvd_folder(world DEPS kvd_server_controller_bulk kvd_tests_sim_workloads)
+kvd_folder(world DEPS kvd_server_controller_bulk kvd_server_controller_standby kvd_tests_sim_workloads)
 
 # Backup schedules in a simulated cluster: their workload and their checks.
 kvd_folder(backup DEPS kvd_server_controller_backup kvd_tests_sim_world)

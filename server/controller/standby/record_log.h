@@ -8,6 +8,7 @@
 
 #include "server/controller/role/machine_log.h"
 #include "server/controller/standby/stable_bytes.h"
+#include "server/controller/standby/standby_rules.h"
 
 namespace kvd::node {
 
@@ -41,6 +42,7 @@ class RecordLog {
     status = queue_.front().first(&changed);
     const std::string bytes = StableBytes(changed);
     if (!status.ok() || bytes == StableBytes(record())) return Finish(status);
+    if constexpr (std::is_same_v<Record, StandbyRecord>) CheckTransition(record(), changed);
     log_.Propose(Machine::kByte + bytes, std::bind_front(&RecordLog::Finish, this));
   }
 

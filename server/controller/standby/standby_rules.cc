@@ -185,6 +185,28 @@ void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyR
     Promote(facts, /*forced=*/false, record).IgnoreError();
 }
 
+void CheckState(const StandbyRecord& record) {
+  const GroupRole& role = record.role();
+  const bool standby = role.mode() == GroupRole::STANDBY;
+  KVD_CHECK(standby == (role.replicated() != 0) && role.replicated() <= record.written_upto());
+  KVD_CHECK((standby || !role.follows()) && (role.follows() || !record.has_source()));
+  KVD_CHECK(role.hidden_after() <= role.hidden_upto() && (HidesVersions(role) || !role.purge()));
+  KVD_CHECK(!standby || !record.promotable() || HasCompleteCopy(record));
+  if (!record.has_round()) return;
+  KVD_CHECK(record.has_source() && !HidesVersions(role));
+  KVD_CHECK(record.round().timestamp() > role.replicated());
+  KVD_CHECK(record.round().timestamp() <= record.written_upto());
+}
+
+// Groups order roles by their epochs, so a change within an epoch would never reach them.
+void CheckTransition(const StandbyRecord& before, const StandbyRecord& after) {
+  const GroupRole &was = before.role(), &role = after.role();
+  KVD_CHECK(role.epoch() >= was.epoch());
+  if (role.epoch() > was.epoch()) return;
+  KVD_CHECK(role.mode() == was.mode() && role.follows() == was.follows());
+  KVD_CHECK(role.hidden_upto() == was.hidden_upto() && role.promoted() == was.promoted());
+}
+
 Timestamp StandbyPin(const StandbyRecord& record) {
   uint64_t pin = kTimestampMax.value();
   if (record.role().mode() == GroupRole::STANDBY) pin = record.role().replicated();

@@ -43,6 +43,11 @@ absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* reco
 // For a follow that cannot be carried out.
 void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyRecord* record);
 
+// The simulator calls it after every event.
+void CheckState(const StandbyRecord& record);
+// The leader calls it before it logs a change.
+void CheckTransition(const StandbyRecord& before, const StandbyRecord& after);
+
 // The highest safe point that the cluster's role and its standbys allow.
 Timestamp StandbyPin(const StandbyRecord& record);
 

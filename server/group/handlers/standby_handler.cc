@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/storage_quota.h"
 #include "server/group/etcd/lifecycle.h"
@@ -72,7 +73,7 @@ void StandbyHandler::Adopt(const ClusterRole& role, const EntryContext& entry) {
 void StandbyHandler::Hide(const TimeInterval& interval, storage::WriteBatch& batch) {
   constexpr size_t kDiscardedMax = 16;
   std::vector<TimeInterval>& discarded = replica_.meta.standby.discarded;
-  KVD_CHECK(replica_.meta.hidden.empty());
+  KVD_CHECK(replica_.meta.hidden.empty() && !interval.empty());
   if (discarded.size() == kDiscardedMax) {
     discarded[1] = {std::min(discarded[0].after, discarded[1].after),
                     std::max(discarded[0].upto, discarded[1].upto)};
@@ -126,8 +127,11 @@ absl::Status StandbyHandler::CheckData(const StandbyStep& step, Timestamp now) c
 
 void StandbyHandler::WriteData(const Command& command, const EntryContext& entry) {
   GroupMeta& meta = replica_.meta;
+  KVD_CHECK(meta.standby.role.follows && meta.hidden.empty());
   int64_t revision = meta.standby.pending_revision;
   ForEachRow(command.standby->rows, [&](const ShardRow& row) {
+    // A read at the replicated time must never change.
+    KVD_CHECK(row.timestamp > meta.standby.role.replicated && row.timestamp < entry.timestamp);
     WriteCopiedRow(replica_, row, command.expiring_ms, entry.batch);
     const storage::Version version = *storage::DecodeVersion(row.version);
     if (meta.etcd.open() && version.kind != storage::VersionKind::kOutcome)

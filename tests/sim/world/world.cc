@@ -2,6 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
+#include "server/controller/standby/standby_role.h"
+#include "server/controller/standby/standby_rules.h"
 
 namespace kvd::sim {
 
@@ -117,6 +119,10 @@ bool World::Await(const std::function<bool()>& condition, Duration limit) {
   auto end = scheduler_.now() + limit;
   while (!condition()) {
     if (scheduler_.now() >= end || !scheduler_.RunOne()) return false;
+    for (auto& [id, store] : stores_) {
+      const node::StandbyRole* role = store->running() ? store->node().standby() : nullptr;
+      if (role != nullptr) node::CheckState(role->record());
+    }
   }
   return true;
 }
