@@ -2,13 +2,13 @@
 // repeated after a pause.
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
 
 #include "mapreduce/coordinator/leader_context.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
 
 namespace kvd::jobs {
@@ -33,7 +33,7 @@ class JobSteps {
           Step& step = it->second;
           step.busy = false;
           if (answer.ok()) {
-            step.pause = Duration::zero();
+            step.failures = 0;
             step.error.clear();
             return next(*answer);
           }
@@ -53,9 +53,8 @@ class JobSteps {
   // Records a failure, and doubles the pause before the next step.
   void BackOff(JobId id, const absl::Status& status) {
     Step& step = steps_[id];
-    step.pause = std::clamp(step.pause * 2, leader_.options.retry_after_min,
-                            leader_.options.retry_after_max);
-    step.retry_at = leader_.now + step.pause;
+    const Backoff backoff{leader_.options.retry_after_min, leader_.options.retry_after_max};
+    step.retry_at = leader_.now + backoff.Delay(step.failures++);
     step.error = std::string(FromAbsl(status.message()));
   }
 
@@ -78,7 +77,7 @@ class JobSteps {
   struct Step {
     bool busy = false;  // a call or a proposal is in progress
     MonotonicTime retry_at = kLongAgo;
-    Duration pause = Duration::zero();
+    uint32_t failures = 0;  // in a row
     std::string error;
     MonotonicTime end_at = kLongAgo;  // the job's end is not proposed again before this time
   };

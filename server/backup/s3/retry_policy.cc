@@ -1,8 +1,7 @@
 #include "server/backup/s3/retry_policy.h"
 
-#include <algorithm>
-
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/backoff.h"
 
 namespace kvd::backup::s3 {
 
@@ -27,7 +26,7 @@ std::optional<std::chrono::milliseconds> RetryDelay(absl::StatusCode failure, in
                                                     double random) {
   KVD_CHECK(attempts >= 1);
   if (failure != absl::StatusCode::kUnavailable || attempts >= kAttemptsMax) return std::nullopt;
-  std::chrono::milliseconds backoff = std::min(kBackoffMin * (1 << (attempts - 1)), kBackoffMax);
+  const Duration backoff = Backoff{kBackoffMin, kBackoffMax}.Delay(attempts - 1);
   auto delay = std::chrono::duration_cast<std::chrono::milliseconds>(backoff * (1 + random) / 2);
   if (elapsed + delay > kRetryWindow) return std::nullopt;
   return delay;

@@ -9,7 +9,6 @@
 #include "proto/types/error.h"
 #include "proto/types/own_keys.h"
 #include "server/request/protocol/paged_scan.h"
-#include "server/request/protocol/translate.h"
 
 namespace kvd::node {
 namespace {
@@ -123,40 +122,33 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   void Send(const v1::ScanRequest& request, const std::function<void()>& next) {
     last_key_.clear();
     if (KeyRange{request.range().start(), request.range().end()}.Empty()) return next();
-    RequestItem item;
-    *item.mutable_scan() = request;
-    execute_(std::move(item), [self = shared_from_this(), request, next](ResponseItem response) {
+    auto self = shared_from_this();
+    auto execute = [self](RequestItem item, const std::function<void(ResponseItem)>& done) {
       // Posted, because a response may come at once and there may be thousands of requests.
-      self->loop_->Post([self, request, next, response = std::move(response)] {
-        self->OnPage(request, response, next);
-      });
-    });
+      self->execute_(std::move(item), Posted(self->loop_, done));
+    };
+    auto visit = [self, keys_only = request.keys_only()](const v1::ScanResponse& page) {
+      for (const auto& row : page.rows()) {
+        self->last_key_ = row.key();
+        if (!keys_only) self->rows_[row.key()] = row.version().value();
+      }
+    };
+    service::ScanPages(execute, request, visit,
+                       std::bind_front(&TablePartsReader::OnScanned, self, request, next));
   }
 
-  void OnPage(v1::ScanRequest request, const ResponseItem& response,
-              const std::function<void()>& next) {
-    absl::Status status = service::ErrorOf(response);
+  void OnScanned(const v1::ScanRequest& request, const std::function<void()>& next,
+                 const absl::Status& status) {
+    if (status.ok()) return next();
     if (absl::IsOutOfRange(status)) return done_(status);
-    if (ReasonOf(status) == ErrorReason::kShardMoved && redirects_++ < kRedirectsMax) {
-      timer_ = loop_->After(kRedirectPause, [self = shared_from_this(), request, next] {
-        self->timer_.reset();
-        self->Send(request, next);
-      });
-      return;
-    }
-    if (!status.ok()) {
+    if (ReasonOf(status) != ErrorReason::kShardMoved || redirects_++ >= kRedirectsMax) {
       return done_(absl::UnavailableError(
           absl::StrCat("the table descriptors cannot be read: ", status.message())));
     }
-    const v1::ScanResponse& page = response.scan();
-    for (const auto& row : page.rows()) {
-      last_key_ = row.key();
-      if (request.keys_only()) continue;
-      rows_[row.key()] = row.version().value();
-    }
-    if (page.done() || (request.limit() != 0 && !page.rows().empty())) return next();
-    service::ContinueBehind(page, &request);
-    Send(request, next);
+    timer_ = loop_->After(kRedirectPause, [self = shared_from_this(), request, next] {
+      self->timer_.reset();
+      self->Send(request, next);
+    });
   }
 
   Loop* const loop_;
@@ -167,7 +159,7 @@ class TablePartsReader : public std::enable_shared_from_this<TablePartsReader> {
   size_t next_marker_ = 0;
   int redirects_ = 0;
   std::unique_ptr<Timer> timer_;
-  std::string last_key_;  // of the last page; empty: it had no rows
+  std::string last_key_;  // of the last scan; empty: it had no rows
   DescriptorRows rows_;
   std::vector<std::string> missing_types_;  // keys that are still to be read
   std::vector<TablePart> parts_;
