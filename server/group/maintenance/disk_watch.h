@@ -17,7 +17,7 @@ namespace kvd::shard {
 class DiskWatch {
  public:
   // All given outlive it. `reclaim` is told at each look whether room is short, to get some back;
-  // but not while compactions that are under way do. It waits for the first reading.
+  // but not while compactions in progress do so. It waits for the first reading.
   DiskWatch(Loop* loop, Worker* worker, raft::HostSet* host, storage::Disk* disk,
             const storage::DiskMarks& marks, std::function<void(bool)> reclaim);
   ~DiskWatch();

@@ -38,11 +38,11 @@ struct Request {
 
   RequestItem item;
   ItemCallback done;
-  std::string key;  // that it goes by; with `reverse` the end of its range
+  std::string key;  // for routing; with `reverse`, the end of its range
   bool reverse = false;
   MonotonicTime held_until = kLongAgo;       // if it was held
-  int hops = 0;                              // places that it may still go on to
-  GroupId meant;                             // by the store that passed it on; 0: not told
+  int hops = 0;                              // the redirects that it may still follow
+  GroupId meant;                             // by the store that forwarded it; 0: unknown
   std::shared_ptr<Pieces> pieces;            // of files that it reads; null: nothing was missing
   std::optional<lease::Office> office;       // a write: only while it lasts
   bool in_turn = false;                      // a read that has waited for its turn

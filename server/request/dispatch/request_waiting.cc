@@ -37,8 +37,7 @@ void RequestWaiting::EndWaits() {
     routing_.Refuse(one.request, Route(), absl::UnavailableError("the store is stopping"));
 }
 
-// It is about to be served here: whoever sent it was told so by the group that had it. Or what it
-// asks for is just being decided.
+// The request's shard is about to arrive here, or an output in its range is about to be decided.
 void RequestWaiting::Hold(const RequestPtr& request, absl::Status late) {
   size_t bytes = request->item.ByteSizeLong();
   if (held_.size() >= context_.options.held_max ||
