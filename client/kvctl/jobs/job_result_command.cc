@@ -57,20 +57,6 @@ v1::JobStatus FindDone(client::JobsClient* client, uint64_t id) {
   return job;
 }
 
-void Print(client::ResultReader* reader, RowFormat format, uint64_t limit) {
-  v1::FetchResultResponse page;
-  uint64_t rows = 0;
-  while (reader->Next(&page)) {
-    for (const auto& row : page.rows()) {
-      std::cout << RowText(format, row.key(), row.value());
-      if (++rows == limit) return;
-    }
-    // Whoever reads has enough.
-    if (!std::cout) return;
-  }
-  OrFail(reader->status());
-}
-
 void Store(const Context& context, client::ResultReader* reader, RowFormat format,
            const ResultArgs& args, const v1::JobStatus& job) {
   const std::string& to = args.to;
@@ -125,8 +111,7 @@ void AddJobResultCommand(CLI::App* job, Context& context) {
     client::ResultReader reader(&client, args->job, args->partition);
     if (args->to.empty() && is_sql)
       return PrintSqlRows(status, &reader, format, args->verbatim, args->limit);
-    if (args->to.empty() && PrintResultTable(status.spec(), &reader, format, args->limit)) return;
-    if (args->to.empty()) return Print(&reader, format, args->limit);
+    if (args->to.empty()) return PrintResult(status.spec(), &reader, format, args->limit);
     Store(context, &reader, format, *args, status);
   });
 }

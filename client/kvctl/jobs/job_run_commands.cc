@@ -16,21 +16,6 @@ bool IsQuery(const v1::JobSpec& spec) {
   return spec.recipe() == "query" || spec.recipe() == "join-tables";
 }
 
-// Calls `show` with each row of the result, at most `limit`; 0: all.
-template <class ShowRow>
-void ForRows(client::JobsClient* client, uint64_t job, uint64_t limit, const ShowRow& show) {
-  client::ResultReader reader(client, job, std::nullopt);
-  v1::FetchResultResponse page;
-  uint64_t shown = 0;
-  while (reader.Next(&page)) {
-    for (const auto& row : page.rows()) {
-      show(row);
-      if (++shown == limit) return;
-    }
-  }
-  OrFail(reader.status());
-}
-
 // Rows are printed of an output that was to be inline, also if it became too large for that.
 void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobStatus& job,
              const std::string& report, bool is_inline, uint64_t limit) {
@@ -42,7 +27,8 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
     std::cout << "{\"job\": " << ToPlainJson(job);
     const char* before = ", \"rows\": [";
     if (rows) {
-      ForRows(client, job.job_id(), limit, [&](const auto& row) {
+      client::ResultReader reader(client, job.job_id(), std::nullopt);
+      ForRows(&reader, limit, [&](const auto& row) {
         std::string text = RowText(RowFormat::kJson, row.key(), row.value());
         text.pop_back();
         std::cout << before << text;
@@ -59,10 +45,7 @@ void ShowEnd(const Context& context, client::JobsClient* client, const v1::JobSt
   (done && !is_inline ? std::cout : std::cerr) << report << std::flush;
   if (rows) {
     client::ResultReader reader(client, job.job_id(), std::nullopt);
-    if (PrintResultTable(job.spec(), &reader, RowFormat::kText, limit)) return;
-    ForRows(client, job.job_id(), limit, [](const auto& row) {
-      std::cout << RowText(RowFormat::kText, row.key(), row.value());
-    });
+    PrintResult(job.spec(), &reader, RowFormat::kText, limit);
   } else if (done && (kind == v1::JobOutput::JSON_LINES || kind == v1::JobOutput::CSV)) {
     std::cout << "\nfetch the rows with: kvctl job result " << job.job_id() << " --to DIRECTORY\n";
   }

@@ -119,11 +119,15 @@ void SaveResultLayout(Context& context, const v1::JobSpec& spec) {
                                   }));
 }
 
-bool PrintResultTable(const v1::JobSpec& spec, client::ResultReader* reader, RowFormat format,
-                      uint64_t limit) {
+void PrintResult(const v1::JobSpec& spec, client::ResultReader* reader, RowFormat format,
+                 uint64_t limit) {
   constexpr size_t kAlignedBytesMax = 1 << 20;
   TableText table{format, ResultColumns(spec)};
-  if (table.columns.empty()) return false;
+  if (table.columns.empty()) {
+    return ForRows(reader, limit, [format](const auto& row) {
+      std::cout << RowText(format, row.key(), row.value());
+    });
+  }
   bool aligns = format == RowFormat::kText && isatty(STDOUT_FILENO) != 0;
   std::string lines = table.Header();
   uint64_t left = limit == 0 ? UINT64_MAX : limit;
@@ -135,7 +139,6 @@ bool PrintResultTable(const v1::JobSpec& spec, client::ResultReader* reader, Row
   }
   OrFail(reader->status());
   std::cout << (aligns ? Aligned(lines) : lines);
-  return true;
 }
 
 }  // namespace kvd::kvctl

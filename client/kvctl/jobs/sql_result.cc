@@ -1,6 +1,7 @@
 #include "client/kvctl/jobs/sql_result.h"
 
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/jobs/job_tables.h"
 #include "client/kvctl/text/sql_rows.h"
 
 namespace kvd::kvctl {
@@ -8,12 +9,7 @@ namespace kvd::kvctl {
 void PrintSqlRows(const v1::JobStatus& job, client::ResultReader* reader, RowFormat format,
                   bool verbatim, uint64_t limit) {
   SqlRowWriter writer(job, format, verbatim, &std::cout);
-  uint64_t left = limit == 0 ? UINT64_MAX : limit;
-  for (v1::FetchResultResponse page; left > 0 && reader->Next(&page);) {
-    for (int i = 0; i < page.rows_size() && left > 0; ++i, --left)
-      OrFail(writer.Add(page.rows(i).value()));
-  }
-  OrFail(reader->status());
+  ForRows(reader, limit, [&writer](const auto& row) { OrFail(writer.Add(row.value())); });
   writer.Flush();
   std::cout.flush();
   if (writer.guarded() > 0)

@@ -82,6 +82,17 @@ bool ResultReader::Next(v1::FetchResultResponse* page) {
   return false;
 }
 
+v1::FetchResultResponse::Row* ResultReader::NextRow() {
+  while (next_row_ >= page_.rows_size()) {
+    next_row_ = 0;
+    if (!Next(&page_)) {
+      page_.Clear();
+      return nullptr;
+    }
+  }
+  return page_.mutable_rows(next_row_++);
+}
+
 bool ResultReader::Open(v1::FetchResultResponse* page) {
   read_ = 0;
   status_ = OpenStream(&client_->stores_, client_->stores_.Deadline(),

@@ -76,6 +76,11 @@ class ResultReader {
   // Some rows of one partition; false: there are no more, or see status(). A partition without rows
   // comes too, as a page without any.
   bool Next(v1::FetchResultResponse* page);
+  // Returns the next row, which is valid until the next call; null where Next returns false. A
+  // reader is used with either Next or NextRow.
+  v1::FetchResultResponse::Row* NextRow();
+  // The partition of the row that NextRow has returned.
+  uint32_t partition() const { return page_.partition(); }
   absl::Status status() const { return status_; }
 
  private:
@@ -100,6 +105,8 @@ class ResultReader {
   // When the stream broke for the first time since a row was given.
   std::optional<AnyStore::Time> broken_;
   absl::Status status_;
+  v1::FetchResultResponse page_;  // used by NextRow
+  int next_row_ = 0;
 };
 
 }  // namespace kvd::client

@@ -18,28 +18,20 @@ class Rows : public JobRows {
       : client_(std::move(client)), reader_(client_.get(), job, partition) {}
 
   bool Next() override {
-    while (next_ >= page_.rows_size()) {
-      next_ = 0;
-      if (!reader_.Next(&page_)) {
-        page_.Clear();
-        return false;
-      }
-    }
-    v1::FetchResultResponse::Row* row = page_.mutable_rows(next_++);
+    v1::FetchResultResponse::Row* row = reader_.NextRow();
+    if (row == nullptr) return false;
     key_ = std::move(*row->mutable_key());
     value_ = std::move(*row->mutable_value());
     return true;
   }
   const std::string& key() const override { return key_; }
   const std::string& value() const override { return value_; }
-  uint32_t partition() const override { return page_.partition(); }
+  uint32_t partition() const override { return reader_.partition(); }
   absl::Status status() const override { return reader_.status(); }
 
  private:
   const std::shared_ptr<JobsClient> client_;
   ResultReader reader_;
-  v1::FetchResultResponse page_;
-  int next_ = 0;  // row of the page
   std::string key_;
   std::string value_;
 };

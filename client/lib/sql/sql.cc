@@ -30,16 +30,11 @@ class QueryResult : public SqlResult {
 
   const std::vector<SqlColumn>& columns() const override { return columns_; }
   bool Next() override {
-    while (reader_ && next_ >= page_.rows_size()) {
-      next_ = 0;
-      if (reader_->Next(&page_)) continue;
-      status_ = reader_->status();
-      reader_.reset();
-    }
     if (!reader_) return false;
-    status_ = parser_.Parse(page_.rows(next_++).value());
-    if (!status_.ok()) reader_.reset();
-    return status_.ok();
+    const v1::FetchResultResponse::Row* row = reader_->NextRow();
+    status_ = row != nullptr ? parser_.Parse(row->value()) : reader_->status();
+    if (row == nullptr || !status_.ok()) reader_.reset();
+    return reader_.has_value();
   }
   const Row& row() const override { return parser_.cells(); }
   absl::Status status() const override { return status_; }
@@ -52,8 +47,6 @@ class QueryResult : public SqlResult {
   const std::vector<std::string> warnings_;
   std::vector<SqlColumn> columns_;
   std::optional<ResultReader> reader_;  // empty after the last row
-  v1::FetchResultResponse page_;
-  int next_ = 0;  // row of the page
   SqlRowParser parser_;
   absl::Status status_;
 };
