@@ -13,15 +13,10 @@ std::vector<View> ListViews(Context& context, const KeyRange& range) {
   v1::ListViewsRequest request;
   request.mutable_range()->set_start(range.start);
   request.mutable_range()->set_end(range.end);
-  v1::ListViewsResponse response;
-  auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, client::AnyStore::Time until) {
-    grpc::ClientContext call;
-    call.set_deadline(until);
-    return v1::Jobs::Stub(channel).ListViews(&call, request, &response);
-  };
-  const absl::Status status =
-      context.stores().Try(attempt, std::chrono::steady_clock::now() + kViewsTimeout);
-  if (status.ok()) return {response.views().begin(), response.views().end()};
+  client::AnyStore stores(context.answering(), kViewsTimeout, context.security());
+  const auto response = stores.Call(&v1::Jobs::Stub::ListViews, request);
+  if (response.ok()) return {response->views().begin(), response->views().end()};
+  const absl::Status& status = response.status();
   // A controller of an earlier version takes the request for an empty one.
   if (!absl::IsUnimplemented(status) && !absl::IsInvalidArgument(status) &&
       !absl::IsPermissionDenied(status)) {
