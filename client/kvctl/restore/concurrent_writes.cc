@@ -24,9 +24,7 @@ void WarnOfConcurrentWrites(client::AnyStore* stores, const KeyRange& range, uin
     return absl::OkStatus();
   };
   for (const KeyRange& part : backup::BulkPartsOf(range)) {
-    v1::KeyRange keys;
-    keys.set_start(part.start);
-    keys.set_end(ClientsEnd(part.end));
+    const KeyRange keys{part.start, ClientsEnd(part.end)};
     if (!absl::IsAlreadyExists(backup::FetchKeys(stores, before, keys, find, kScanPageBytesMin)))
       continue;
     return PrintBackupNote(absl::StrCat(

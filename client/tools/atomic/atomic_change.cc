@@ -74,10 +74,8 @@ std::vector<KeyRange> BulkPartsOf(const KeyRange& range) {
 }
 
 std::optional<KeyRange> EtcdPartOf(const KeyRange& range) {
-  const KeyRange& etcd = EtcdRegion();
-  if (!range.Overlaps(etcd)) return std::nullopt;
-  return KeyRange{std::max(range.start, etcd.start),
-                  range.end.empty() ? etcd.end : std::min(range.end, etcd.end)};
+  if (!range.Overlaps(EtcdRegion())) return std::nullopt;
+  return range.Intersection(EtcdRegion());
 }
 
 }  // namespace kvd::backup

@@ -83,14 +83,14 @@ class RowCopy {
         if (!status_.ok() || next_ == plan_.unread().end()) return;
         part = next_++;
       }
-      copied = CopyPart(part->first, part->second);
+      copied = CopyPart(part->first, {part->second.start(), part->second.end()});
     }
   }
 
-  absl::Status CopyPart(uint32_t number, const v1::KeyRange& range) {
-    client::AnyStore leader = options_.connect(LeaderFirst(range.start()));
+  absl::Status CopyPart(uint32_t number, const KeyRange& range) {
+    client::AnyStore leader = options_.connect(LeaderFirst(range.start));
     std::optional<OpenSegment> segment;
-    std::string start = range.start();
+    std::string start = range.start;
     Clock::time_point due;
     return FetchKeys(&leader, plan_, range, [&](const Rows& rows, const auto& resume) {
       if (!segment) {
@@ -101,7 +101,7 @@ class RowCopy {
       if (status.ok()) status = segment->Add(rows);
       if (!status.ok() || (resume && Clock::now() < due && segment->bytes < SegmentBytesMax()))
         return status;
-      const std::string end = resume.value_or(range.end());
+      const std::string end = resume.value_or(range.end);
       status = Finish(&*segment, {std::exchange(start, end), end}, [&](Manifest* manifest) {
         if (resume) return manifest->mutable_unread()->at(number).set_start(*resume);
         manifest->mutable_unread()->erase(number);

@@ -138,11 +138,12 @@ absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(AnyStore* sto
   return parts;
 }
 
-absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::KeyRange& range,
+absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const KeyRange& range,
                        const TakeRows& take, uint64_t page_bytes) {
   v1::ScanRequest request;
   request.mutable_header()->set_cluster_id(manifest.cluster_id());
-  *request.mutable_range() = range;
+  request.mutable_range()->set_start(range.start);
+  request.mutable_range()->set_end(range.end);
   request.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   request.mutable_read()->set_timestamp(manifest.timestamp());
   request.set_page_bytes(page_bytes != 0 ? page_bytes : PageBytes());
@@ -157,7 +158,7 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const v1::Key
       row->mutable_key()->swap(*scanned.mutable_key());
       row->set_allocated_version(scanned.release_version());
     }
-    bool done = page.done() || (!range.end().empty() && request.range().start() >= range.end());
+    bool done = page.done() || (!range.end.empty() && request.range().start() >= range.end);
     absl::Status taken = take(rows, done ? std::nullopt : std::optional(request.range().start()));
     if (!taken.ok()) return taken;
     if (done) return Progress::kDone;
@@ -173,9 +174,7 @@ absl::Status ScanLiveKeys(AnyStore* stores, const KeyRange& keys,
   // A user's rate limit delays the next page in proportion to this one, which must not look like a
   // stalled stream.
   const uint64_t page_bytes = Budget(uint64_t{64} << 10, kScanPageBytesMin);
-  v1::KeyRange range;
-  range.set_start(keys.start);
-  range.set_end(keys.end);
+  KeyRange range = keys;
   for (bool more = !keys.Empty(); std::exchange(more, false);) {
     int pages = Budget(256, 2);
     auto take_page = [&](const Rows& page, const std::optional<std::string>& resume) {
@@ -184,7 +183,7 @@ absl::Status ScanLiveKeys(AnyStore* stores, const KeyRange& keys,
         if (!taken.ok()) return taken;
       }
       more = resume && !page.rows().empty() && --pages == 0;
-      if (more) range.set_start(*resume);
+      if (more) range.start = *resume;
       return more ? absl::AlreadyExistsError("") : absl::OkStatus();
     };
     absl::Status scanned = FetchKeys(stores, Manifest(), range, take_page, page_bytes);

@@ -33,8 +33,8 @@ absl::StatusOr<std::vector<v1::LocateResponse::Shard>> LocateParts(client::AnySt
 // Takes a page of rows, and where to go on behind it; nothing: a range is read to its end.
 using TakeRows = std::function<absl::Status(const Rows&, const std::optional<std::string>& resume)>;
 // The live keys of `range` at the manifest's timestamp. `page_bytes` 0: the default for backups.
-absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest,
-                       const v1::KeyRange& range, const TakeRows& take, uint64_t page_bytes = 0);
+absl::Status FetchKeys(client::AnyStore* stores, const Manifest& manifest, const KeyRange& range,
+                       const TakeRows& take, uint64_t page_bytes = 0);
 // The current keys. Takes a new snapshot after a number of pages, because nothing pins the history.
 absl::Status ScanLiveKeys(client::AnyStore* stores, const KeyRange& keys,
                           const std::function<absl::Status(const Row&)>& take);

@@ -10,9 +10,7 @@ namespace kvd::history {
 absl::Status PastLeases::ReadRecords() {
   backup::Manifest snapshot;
   snapshot.set_timestamp(timestamp_);
-  v1::KeyRange range;
-  range.set_start(lease::LeasesPrefix());
-  range.set_end(PrefixEnd(lease::LeasesPrefix()));
+  const KeyRange range{lease::LeasesPrefix(), PrefixEnd(lease::LeasesPrefix())};
   auto take = [this](const backup::Rows& page, const std::optional<std::string>& /*resume*/) {
     for (const backup::Row& row : page.rows()) {
       auto attached = lease::ParseRecordKey(row.key());
