@@ -55,9 +55,8 @@ int CheckStop(Context& context, uint64_t store, bool wait) {
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
   if (context.json()) {
-    for (std::string& obstacle : obstacles) obstacle = JsonText(obstacle);
-    std::cout << "{\"can_stop\": " << (obstacles.empty() ? "true" : "false") << ", \"obstacles\": ["
-              << absl::StrJoin(obstacles, ", ") << "]}\n";
+    std::cout << "{\"can_stop\": " << (obstacles.empty() ? "true" : "false")
+              << ", \"obstacles\": " << JsonTextArray(obstacles) << "}\n";
   } else if (obstacles.empty()) {
     std::cout << "OK store " << store << " can be stopped\n";
   } else {

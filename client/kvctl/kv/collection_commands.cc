@@ -10,11 +10,6 @@
 namespace kvd::kvctl {
 namespace {
 
-std::string JsonTextArray(const std::vector<std::string>& texts) {
-  auto quote = [](std::string* out, const std::string& text) { *out += JsonText(text); };
-  return absl::StrCat("[", absl::StrJoin(texts, ", ", quote), "]");
-}
-
 void ListCollections(Context& context, const std::string& prefix) {
   std::vector<std::string> names = OrFail(collection::List(OrFail(context.client()), prefix));
   if (context.json()) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "kvd/client.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -88,6 +89,11 @@ std::string JsonString(std::string_view utf8) {
 
 std::string JsonText(std::string_view bytes) {
   return IsUtf8(bytes) ? JsonString(bytes) : JsonString(Escape(bytes));
+}
+
+std::string JsonTextArray(const std::vector<std::string>& texts) {
+  auto quote = [](std::string* out, const std::string& text) { *out += JsonText(text); };
+  return absl::StrCat("[", absl::StrJoin(texts, ", ", quote), "]");
 }
 
 std::string JsonBytes(const std::string& name, std::string_view bytes) {

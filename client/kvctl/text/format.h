@@ -19,6 +19,8 @@ std::optional<std::string> Unescape(std::string_view text);
 std::string JsonString(std::string_view utf8);
 // Of any bytes: escaped as in text lines if they are no UTF-8.
 std::string JsonText(std::string_view bytes);
+// ["...", "..."], each as by JsonText.
+std::string JsonTextArray(const std::vector<std::string>& texts);
 // "name": "...", or "name_base64": "..." if the bytes are no UTF-8.
 std::string JsonBytes(const std::string& name, std::string_view bytes);
 // "name": 5, "name_text": "5". Programs that read numbers as doubles round those above 2^53.

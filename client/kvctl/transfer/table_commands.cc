@@ -49,14 +49,12 @@ std::string ViewJson(const View& view) {
 // `view` may be null.
 std::string TableJson(const std::string& prefix, const TableDescriptor& table,
                       const View* view = nullptr) {
-  std::vector<std::string> columns, pending;
+  std::vector<std::string> columns;
   for (const ColumnType& column : VisibleColumns(table)) {
     columns.push_back(absl::StrCat("{\"name\": ", JsonText(column.name),
                                    ", \"type\": ", JsonText(column.type), ", \"origin\": \"",
                                    OriginOfType(table, column), "\"}"));
   }
-  pending.reserve(table.pending.size());
-  for (const std::string& operation : table.pending) pending.push_back(JsonText(operation));
   bool csv = table.layout.format == "csv";
   return absl::StrCat(
       "{\"name\": ", JsonText(tables::SqlNameOfPrefix(prefix)), ", ", JsonBytes("prefix", prefix),
@@ -64,8 +62,9 @@ std::string TableJson(const std::string& prefix, const TableDescriptor& table,
       csv ? ", \"delimiter\": " + JsonText(std::string(1, table.layout.delimiter)) : "",
       table.rules.empty() ? ""
                           : ", \"import_options\": " + JsonText(tables::DescribeRules(table.rules)),
-      ", \"incomplete\": [", absl::StrJoin(pending, ", "), "], \"columns\": [",
-      absl::StrJoin(columns, ", "), "]", view != nullptr ? ViewJson(*view) : "", "}");
+      ", \"incomplete\": ", JsonTextArray({table.pending.begin(), table.pending.end()}),
+      ", \"columns\": [", absl::StrJoin(columns, ", "), "]", view != nullptr ? ViewJson(*view) : "",
+      "}");
 }
 
 void PrintTable(const Context& context, const std::string& prefix, const TableDescriptor& table,

@@ -116,7 +116,7 @@ std::string WholeText(const RecoveryPlan& plan) {
 }
 
 std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
-  std::vector<std::string> unreachable, whole, lost, commands;
+  std::vector<std::string> unreachable, whole, lost;
   for (const auto& [store, why] : plan.unreachable)
     unreachable.push_back(
         absl::StrCat("{\"store_id\": ", store, ", \"error\": ", JsonText(why), "}"));
@@ -138,11 +138,10 @@ std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
                                 ", \"ranges\": [", absl::StrJoin(ranges, ", "),
                                 "], \"survivors\": [", absl::StrJoin(survivors, ", "), "]}"));
   }
-  for (const std::string& command : plan.commands) commands.push_back(JsonText(command));
   return absl::StrCat("{\"cluster_id\": \"", plan.cluster, "\", \"unreachable\": [",
                       absl::StrJoin(unreachable, ", "), "], \"whole\": [",
                       absl::StrJoin(whole, ", "), "], \"lost\": [", absl::StrJoin(lost, ", "),
-                      "], \"commands\": [", absl::StrJoin(commands, ", "), "]}\n");
+                      "], \"commands\": ", JsonTextArray(plan.commands), "}\n");
 }
 
 }  // namespace

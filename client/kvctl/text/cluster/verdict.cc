@@ -53,17 +53,14 @@ std::string BesideMost(const Answer& answer, const Answer* most) {
 }
 
 std::string Json(const VerifiedReplica& r, uint64_t index) {
-  std::string damage;
-  for (const std::string& line : r.answer.damage()) {
-    absl::StrAppend(&damage, damage.empty() ? "" : ", ", JsonText(line));
-  }
+  std::string damage = JsonTextArray({r.answer.damage().begin(), r.answer.damage().end()});
   std::string hash = r.Counts() ? absl::StrFormat("\"%016x\"", r.answer.hash()) : "null";
   return absl::StrCat("{\"store_id\": ", r.store, ", \"replica_id\": ", r.id,
                       ", \"address\": ", JsonText(r.address), ", \"index\": ", index,
                       ", \"hash\": ", hash, ", \"keys\": ", r.answer.keys(),
                       ", \"versions\": ", r.answer.versions(), ", \"bytes\": ", r.answer.bytes(),
-                      ", \"checksum_errors\": ", r.answer.damaged(), ", \"damage\": [", damage,
-                      "], \"ok\": ", r.verdict == "ok" ? "true" : "false",
+                      ", \"checksum_errors\": ", r.answer.damaged(), ", \"damage\": ", damage,
+                      ", \"ok\": ", r.verdict == "ok" ? "true" : "false",
                       ", \"verdict\": ", JsonText(r.verdict), "}");
 }
 
