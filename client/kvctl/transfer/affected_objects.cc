@@ -42,8 +42,7 @@ void AffectedObjects::FindTables(Client* client) {
        tables::ReadCatalog(client, range_).value_or(TableCatalog())) {
     KeyRange rows = PrefixRange(prefix);
     if (rows.Contains(range_) || tables_.size() > kNamedObjectsMax) continue;
-    rows.start = std::max(rows.start, range_.start);
-    if (!range_.Contains(rows)) rows.end = range_.end;
+    rows = rows.Intersection(range_);
     if (tables::HasKeys(client, rows).value_or(true)) tables_.push_back(prefix);
   }
 }

@@ -38,9 +38,7 @@ bool DescribeSameRows(const TableDescriptor& a, const TableDescriptor& b) {
 absl::StatusOr<bool> KeepsDescriptor(Client* client, HistoryReader* reader,
                                      const UndoOptions& options, const RevertedWrites& reverted,
                                      const std::string& table, uint64_t now) {
-  KeyRange rows = PrefixRange(table);
-  rows.start = std::max(rows.start, options.range.start);
-  if (!options.range.Contains(rows)) rows.end = options.range.end;
+  KeyRange rows = PrefixRange(table).Intersection(options.range);
   auto then = tables::ReadCatalog(client, rows, options.until);
   if (!then.ok()) return then.status();
   auto present = tables::ReadDescriptor(client, table);
