@@ -91,10 +91,7 @@ void ControllerRoles::SetJobStore(JobStore* store) {
 }
 
 void ControllerRoles::TakeReport(const wire::ReportRequest& request, const StoreDone& done) {
-  auto local = node_.Leading(shardctrler::kControllerGroup.value());
-  if (!local.ok()) return done(local.status());
-  if (controller_ == nullptr || !controller_->ready())
-    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (absl::Status ready = CheckReady(); !ready.ok()) return done(ready);
   wire::ReportRequest recorded = request;
   history_->TakeReport(&recorded);
   auto report = controller_->Report(recorded);
@@ -119,10 +116,7 @@ void ControllerRoles::TakeReport(const wire::ReportRequest& request, const Store
 
 void ControllerRoles::Join(const wire::JoinStoreRequest& request, const StoreDone& done) {
   if (!node_.options.invited_only) return LetIn(request, done);
-  auto local = node_.Leading(shardctrler::kControllerGroup.value());
-  if (!local.ok()) return done(local.status());
-  if (!controller_->ready())
-    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (absl::Status ready = CheckReady(); !ready.ok()) return done(ready);
   access_->CheckInvitation(request, [this, request, done](const absl::Status& invited) {
     invited.ok() ? LetIn(request, done) : done(invited);
   });
@@ -208,10 +202,7 @@ void ControllerRoles::ListOperations(const wire::StoreRequest& request, const St
 }
 
 void ControllerRoles::AskJobs(const wire::StoreRequest& request, const StoreDone& done) {
-  auto local = node_.Leading(shardctrler::kControllerGroup.value());
-  if (!local.ok()) return done(local.status());
-  if (jobs_ == nullptr || !jobs_->ready())
-    return done(absl::UnavailableError("the controller's new leader is not ready yet"));
+  if (absl::Status ready = CheckReady(); !ready.ok()) return done(ready);
   jobs::JobId cancelled(request.cancel_job().job_id());
   if (cancelled && background_->HasFailed(cancelled))
     return background_->DismissJob(cancelled, done);
