@@ -52,12 +52,10 @@ void GroupRequests::ShardStep(const wire::ShardStepRequest& request, const Store
   }
   if (command.step->kind == StepKind::kCompleteImport || command.step->kind == StepKind::kInstall)
     command.timestamp = command.step->at + 1;
-  (*local)->group->Submit(std::move(command), [done](absl::StatusOr<shard::CommandResult> result) {
-    if (!result.ok()) return done(result.status());
-    wire::StoreResponse response;
-    response.mutable_shard_step()->set_answer(std::move(result->answer));
-    done(std::move(response));
+  auto respond = Responder(done, [](wire::StoreResponse* response, shard::CommandResult result) {
+    response->mutable_shard_step()->set_answer(std::move(result.answer));
   });
+  (*local)->group->Submit(std::move(command), std::move(respond));
 }
 
 void GroupRequests::AwaitDisk(const shard::DataGroup& group, std::shared_ptr<Pieces> pieces,
@@ -91,12 +89,10 @@ void GroupRequests::OutputStep(const wire::OutputStepRequest& request, const Sto
       });
     }
   }
-  (*local)->group->Submit(std::move(command), [done](absl::StatusOr<shard::CommandResult> result) {
-    if (!result.ok()) return done(result.status());
-    wire::StoreResponse response;
-    response.mutable_output_step()->set_answer(std::move(result->answer));
-    done(std::move(response));
+  auto respond = Responder(done, [](wire::StoreResponse* response, shard::CommandResult result) {
+    response->mutable_output_step()->set_answer(std::move(result.answer));
   });
+  (*local)->group->Submit(std::move(command), std::move(respond));
 }
 
 void GroupRequests::Usage(const std::string& request, const StoreDone& done) {
@@ -116,15 +112,12 @@ void GroupRequests::Usage(const std::string& request, const StoreDone& done) {
 void GroupRequests::Pull(const wire::PullRequest& request, const StoreDone& done) {
   auto local = node_.Leading(request.group_id());
   if (!local.ok()) return done(local.status());
+  auto respond = Responder(done, [](wire::StoreResponse* response, Importer::Pulled pulled) {
+    response->mutable_pull()->set_copied(pulled.copied.value());
+    response->mutable_pull()->set_bytes(pulled.bytes);
+  });
   importer_->Pull((*local)->group.get(), ShardId(request.shard_id()),
-                  OperationId(request.operation_id()), Timestamp(request.at()),
-                  [done](absl::StatusOr<Importer::Pulled> pulled) {
-                    if (!pulled.ok()) return done(pulled.status());
-                    wire::StoreResponse response;
-                    response.mutable_pull()->set_copied(pulled->copied.value());
-                    response.mutable_pull()->set_bytes(pulled->bytes);
-                    done(std::move(response));
-                  });
+                  OperationId(request.operation_id()), Timestamp(request.at()), std::move(respond));
 }
 
 void GroupRequests::Fetch(const wire::FetchRequest& request, const StoreDone& done,
@@ -214,12 +207,10 @@ void GroupRequests::CreateReplica(const wire::CreateReplicaRequest& request,
   for (const auto& r : request.voters())
     voters.voters.push_back({ReplicaId(r.replica_id()), StoreId(r.store_id())});
   std::sort(voters.voters.begin(), voters.voters.end());
-  node_.groups->Create(group, replica, voters, [this, group, done](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    wire::StoreResponse response;
-    response.mutable_create_replica()->set_leader_store_id(node_.host->LeaderStore(group).value());
-    done(std::move(response));
+  auto respond = Responder(done, [this, group](wire::StoreResponse* response) {
+    response->mutable_create_replica()->set_leader_store_id(node_.host->LeaderStore(group).value());
   });
+  node_.groups->Create(group, replica, voters, std::move(respond));
 }
 
 void GroupRequests::RemoveReplica(const wire::RemoveReplicaRequest& request,
@@ -229,12 +220,7 @@ void GroupRequests::RemoveReplica(const wire::RemoveReplicaRequest& request,
         absl::InvalidArgumentError("remove_replica: group_id or replica_id is out of range"));
   }
   node_.groups->Disown(GroupId(request.group_id()), ReplicaId(request.replica_id()),
-                       [done](const absl::Status& status) {
-                         if (!status.ok()) return done(status);
-                         wire::StoreResponse response;
-                         response.mutable_remove_replica();
-                         done(std::move(response));
-                       });
+                       Responder(done, &wire::StoreResponse::mutable_remove_replica));
 }
 
 void GroupRequests::ChangeReplicas(const wire::ChangeReplicasRequest& request,
@@ -247,12 +233,10 @@ void GroupRequests::ChangeReplicas(const wire::ChangeReplicasRequest& request,
     change.added.push_back({ReplicaId(r.replica_id()), StoreId(r.store_id())});
   for (uint64_t r : request.removed()) change.removed.emplace_back(r);
   change.abandon = request.abandon();
-  (*local)->change->Run(change, kChangePatience, [done](const absl::StatusOr<bool>& carried_out) {
-    if (!carried_out.ok()) return done(carried_out.status());
-    wire::StoreResponse response;
-    response.mutable_change_replicas()->set_done(*carried_out);
-    done(std::move(response));
+  auto respond = Responder(done, [](wire::StoreResponse* response, bool carried_out) {
+    response->mutable_change_replicas()->set_done(carried_out);
   });
+  (*local)->change->Run(change, kChangePatience, std::move(respond));
 }
 
 }  // namespace kvd::node

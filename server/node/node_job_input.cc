@@ -49,12 +49,10 @@ void CutJob(const NodeContext& node, JobStation* station, const wire::JobCutRequ
   shard::ReadSpec read;
   read.consistency = shard::Consistency::kSnapshot;
   read.timestamp = Timestamp(request.at());
-  group->reads().Prepare(read, [done](const absl::StatusOr<shard::ReadPoint>& point) {
-    if (!point.ok()) return done(point.status());
-    wire::StoreResponse response;
-    response.mutable_job_cut()->set_clock(point->at.value());
-    done(std::move(response));
+  auto respond = Responder(done, [](wire::StoreResponse* response, const shard::ReadPoint& point) {
+    response->mutable_job_cut()->set_clock(point.at.value());
   });
+  group->reads().Prepare(read, std::move(respond));
 }
 
 }  // namespace kvd::node

@@ -20,6 +20,14 @@ jobs::AgentOptions OptionsOf(const JobStore& store) {
   return options;
 }
 
+// Responds with the operation's value in the field.
+template <class Message>
+auto ResponderOf(const StoreDone& done, Message* (wire::StoreResponse::*field)()) {
+  return Responder(done, [field](wire::StoreResponse* response, Message value) {
+    (response->*field)()->Swap(&value);
+  });
+}
+
 void ReadOutputPage(JobStore* store, const std::string& serialized, const StoreDone& done) {
   wire::OutputPageRequest request;
   if (!request.ParseFromString(serialized))
@@ -33,17 +41,15 @@ void ReadOutputPage(JobStore* store, const std::string& serialized, const StoreD
                          .ranges = std::make_shared<std::vector<KeyRange>>(1),
                          .bytes_max = request.bytes_max(),
                          .at_least_one = request.at_least_one()};
-  store->ReadOutput(read, [done](absl::StatusOr<OutputPage> page) {
-    if (!page.ok()) return done(page.status());
+  auto respond = Responder(done, [](wire::StoreResponse* response, OutputPage page) {
     wire::OutputPageResponse out;
-    if (!page->parts.empty()) out.set_rows(std::move(page->parts.front().second));
-    out.set_count(page->rows);
-    out.set_last_key(page->last_key);
-    if (!page->done) out.set_next_key(page->next_key);
-    wire::StoreResponse response;
-    response.set_output_page(out.SerializeAsString());
-    done(std::move(response));
+    if (!page.parts.empty()) out.set_rows(std::move(page.parts.front().second));
+    out.set_count(page.rows);
+    out.set_last_key(page.last_key);
+    if (!page.done) out.set_next_key(page.next_key);
+    response->set_output_page(out.SerializeAsString());
   });
+  store->ReadOutput(read, std::move(respond));
 }
 
 }  // namespace
@@ -93,36 +99,19 @@ void JobStation::Handle(const wire::StoreRequest& request, const StoreDone& done
     case Case::kJobStage: return stager_.Stage(request.job_stage(), done);
     case Case::kOutputPage: return ReadOutputPage(store_, request.output_page(), done);
     case Case::kJobPart:
-      return store_->ReadPart(request.job_part(), [done](absl::StatusOr<std::string> bytes) {
-        if (!bytes.ok()) return done(bytes.status());
-        wire::StoreResponse response;
-        response.mutable_job_part()->set_bytes(*std::move(bytes));
-        done(std::move(response));
-      });
+      return store_->ReadPart(request.job_part(),
+                              Responder(done, [](wire::StoreResponse* response, std::string bytes) {
+                                response->mutable_job_part()->set_bytes(std::move(bytes));
+                              }));
     case Case::kJobInput:
       return store_->ReadInput(request.job_input(),
-                               [done](absl::StatusOr<wire::JobInputResponse> page) {
-                                 if (!page.ok()) return done(page.status());
-                                 wire::StoreResponse response;
-                                 response.mutable_job_input()->Swap(&*page);
-                                 done(std::move(response));
-                               });
+                               ResponderOf(done, &wire::StoreResponse::mutable_job_input));
     case Case::kJobRows:
       return store_->ReadRows(request.job_rows(),
-                              [done](absl::StatusOr<wire::JobRowsResponse> rows) {
-                                if (!rows.ok()) return done(rows.status());
-                                wire::StoreResponse response;
-                                response.mutable_job_rows()->Swap(&*rows);
-                                done(std::move(response));
-                              });
+                              ResponderOf(done, &wire::StoreResponse::mutable_job_rows));
     case Case::kJobLog:
       return store_->ReadLog(jobs::JobId(request.job_log().job_id()),
-                             [done](absl::StatusOr<v1::FetchLogResponse> log) {
-                               if (!log.ok()) return done(log.status());
-                               wire::StoreResponse response;
-                               response.mutable_job_log()->Swap(&*log);
-                               done(std::move(response));
-                             });
+                             ResponderOf(done, &wire::StoreResponse::mutable_job_log));
     default: {
       agent_.SetClusterVersion(request.who().version());
       Wake();

@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <string>
+#include <type_traits>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "kvd/internal/v1/store.pb.h"
@@ -13,6 +15,24 @@ namespace kvd::node {
 namespace wire = internal::v1;
 
 using StoreDone = std::function<void(absl::StatusOr<wire::StoreResponse>)>;
+
+// Returns the callback of an operation that yields a Status or a StatusOr. It passes an error to
+// `done`, and otherwise the response that `fill` has written. `fill` takes a pointer to the
+// response, followed by the operation's value if there is one.
+template <class Fill>
+auto Responder(StoreDone done, Fill fill) {
+  return [done = std::move(done), fill = std::move(fill)](auto result) {
+    wire::StoreResponse response;
+    if constexpr (std::is_invocable_v<Fill, wire::StoreResponse*>) {
+      if (!result.ok()) return done(result);
+      std::invoke(fill, &response);
+    } else {
+      if (!result.ok()) return done(result.status());
+      std::invoke(fill, &response, *std::move(result));
+    }
+    done(std::move(response));
+  };
+}
 
 class StoreCaller {
  public:

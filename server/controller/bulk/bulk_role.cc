@@ -196,15 +196,13 @@ void BulkRole::PrepareDeleteAll(const StoreDone& done) {
     return done(allowed);
   BulkCommand command;
   command.set_open_undo_window(true);
-  Propose(command, [this, done](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    internal::v1::BulkResponse response;
-    response.mutable_change()->set_committed(group_->meta().clock.value());
-    response.mutable_change()->set_undo_seconds(UndoSeconds());
-    wire::StoreResponse out;
-    out.set_bulk(response.SerializeAsString());
-    done(std::move(out));
+  auto respond = Responder(done, [this](wire::StoreResponse* response) {
+    internal::v1::BulkResponse bulk;
+    bulk.mutable_change()->set_committed(group_->meta().clock.value());
+    bulk.mutable_change()->set_undo_seconds(UndoSeconds());
+    response->set_bulk(bulk.SerializeAsString());
   });
+  Propose(command, std::move(respond));
 }
 
 void BulkRole::Continue(const Request& request, uint64_t change_id, const StoreDone& done) {

@@ -99,12 +99,10 @@ void JobsRole::Submit(const v1::SubmitJobRequest& request, const StoreDone& done
         absl::StrCat("output.prefix ", Printable(prefix), " overlaps etcd's keyspace ",
                      Printable(keyspace), ": jobs can read it, but cannot write to it")));
   }
-  coordinator_->Submit(*spec, request.nonce(), [done](const absl::StatusOr<jobs::JobId>& id) {
-    if (!id.ok()) return done(id.status());
-    wire::StoreResponse response;
-    response.mutable_submit_job()->set_job_id(id->value());
-    done(std::move(response));
+  auto respond = Responder(done, [](wire::StoreResponse* response, jobs::JobId id) {
+    response->mutable_submit_job()->set_job_id(id.value());
   });
+  coordinator_->Submit(*spec, request.nonce(), std::move(respond));
 }
 
 void JobsRole::Get(const v1::GetJobRequest& request, const StoreDone& done) {
@@ -162,13 +160,10 @@ void JobsRole::Explain(const v1::ExplainQueryRequest& request, const StoreDone& 
   // Cutting the input advances the clocks of its groups to this timestamp.
   if (spec->timestamp > now)
     return done(LimitError("timestamp", now.value(), spec->timestamp.value(), "(in the future)"));
-  port_.Explain(*spec, spec->timestamp ? spec->timestamp : now,
-                [done](absl::StatusOr<v1::ExplainQueryResponse> plan) {
-                  if (!plan.ok()) return done(plan.status());
-                  wire::StoreResponse response;
-                  *response.mutable_explain_query() = *std::move(plan);
-                  done(std::move(response));
-                });
+  auto respond = Responder(done, [](wire::StoreResponse* response, v1::ExplainQueryResponse plan) {
+    *response->mutable_explain_query() = std::move(plan);
+  });
+  port_.Explain(*spec, spec->timestamp ? spec->timestamp : now, std::move(respond));
 }
 
 void JobsRole::List(const v1::ListJobsRequest& request, const StoreDone& done) {
@@ -220,12 +215,7 @@ void JobsRole::Cancel(const v1::CancelJobRequest& request, const StoreDone& done
     return done(LimitError("reason", jobs::kReasonBytesMax, request.reason().size(), "bytes"));
   coordinator_->Cancel(jobs::JobId(request.job_id()),
                        request.reason().empty() ? "cancelled" : request.reason(),
-                       [done](const absl::Status& status) {
-                         if (!status.ok()) return done(status);
-                         wire::StoreResponse response;
-                         response.mutable_cancel_job();
-                         done(std::move(response));
-                       });
+                       Responder(done, &wire::StoreResponse::mutable_cancel_job));
 }
 
 void JobsRole::ReadInlineResult(jobs::JobId id, const StoreDone& done) {
@@ -277,12 +267,9 @@ void JobsRole::Set(const v1::SetJobSettingRequest& request, const StoreDone& don
   command.kind = jobs::CommandKind::kSet;
   command.text = request.name();
   command.value = request.value();
-  Propose(command, [done](const absl::StatusOr<jobs::Result>& result) {
-    if (!result.ok()) return done(result.status());
-    wire::StoreResponse response;
-    response.mutable_set_job_setting();
-    done(std::move(response));
-  });
+  Propose(command, Responder(done, [](wire::StoreResponse* response, const jobs::Result&) {
+            response->mutable_set_job_setting();
+          }));
 }
 
 }  // namespace kvd::node

@@ -112,12 +112,9 @@ void BackgroundRole::Propose(const internal::v1::BackgroundCommand& command,
 void BackgroundRole::HandleBackup(const v1::PinRequest& request, const StoreDone& done) {
   absl::Status valid = CheckBackupRequest(request);
   if (!valid.ok()) return done(valid);
-  auto respond = [this, done](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    wire::StoreResponse response;
-    *response.mutable_pin()->mutable_backups() = machines_.background->record().backups();
-    done(std::move(response));
-  };
+  auto respond = Responder(done, [this](wire::StoreResponse* response) {
+    *response->mutable_pin()->mutable_backups() = machines_.background->record().backups();
+  });
   if (request.backup().state() == v1::BackupReport::STATE_UNSPECIFIED) return log_.Confirm(respond);
   internal::v1::BackgroundCommand command;
   *command.mutable_backup() = request.backup();
@@ -135,12 +132,7 @@ void BackgroundRole::DismissJob(jobs::JobId id, const StoreDone& done) {
   internal::v1::BackgroundCommand command;
   command.mutable_failed_job()->set_job_id(id.value());
   command.mutable_failed_job()->set_dismissed(true);
-  Propose(command, [done](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    wire::StoreResponse response;
-    response.mutable_cancel_job();
-    done(std::move(response));
-  });
+  Propose(command, Responder(done, &wire::StoreResponse::mutable_cancel_job));
 }
 
 std::vector<internal::v1::FailedJob> BackgroundRole::FailedJobs() const {

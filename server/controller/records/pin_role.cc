@@ -16,13 +16,10 @@ constexpr uint64_t kPinSecondsMax = uint64_t{31} * 24 * 3600;
 void PinRole::HandleHistory(const v1::PinRequest::History& request, const StoreDone& done) {
   if (request.name().size() > kPinNameBytesMax)
     return done(LimitError("history.name", kPinNameBytesMax, request.name().size(), "bytes"));
-  auto respond = [this, done, name = request.name()](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    wire::StoreResponse response;
-    *response.mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
-    *response.mutable_pin()->mutable_history() = machine_->DescribeHistory(name, *cluster_);
-    done(std::move(response));
-  };
+  auto respond = Responder(done, [this, name = request.name()](wire::StoreResponse* response) {
+    *response->mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
+    *response->mutable_pin()->mutable_history() = machine_->DescribeHistory(name, *cluster_);
+  });
   if (request.mark() == 0) return log_.Confirm(respond);
   log_.Propose(BackupMarks::CommandFor(request), respond);
 }
@@ -36,12 +33,9 @@ void PinRole::Handle(const v1::PinRequest& request, const StoreDone& done) {
     return done(LimitError("name", kPinNameBytesMax, request.name().size(), "bytes"));
   if (request.seconds() > kPinSecondsMax)
     return done(LimitError("seconds", kPinSecondsMax, request.seconds(), "seconds"));
-  auto answer = [this, done](const absl::Status& status) {
-    if (!status.ok()) return done(status);
-    wire::StoreResponse response;
-    *response.mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
-    done(std::move(response));
-  };
+  auto answer = Responder(done, [this](wire::StoreResponse* response) {
+    *response->mutable_pin() = machine_->PinsAt(group_->timestamps().Now());
+  });
   if (request.name().empty()) return log_.Confirm(answer);
   ++proposed_;
   log_.Propose(PinMachine::kByte + request.SerializeAsString(),
