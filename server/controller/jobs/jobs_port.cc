@@ -12,6 +12,46 @@ namespace {
 
 constexpr Duration kJobCallTimeout = milliseconds(5'000);
 
+// The parts of an input that the groups have reported.
+struct Cutting {
+  std::vector<KeyRange> inputs;
+  uint64_t slice_bytes = 0;  // as the job wants them; 0: as suits their size
+  uint64_t slices_min = 0;
+  bool aggregates_in_one_group = false;
+  std::vector<InputPart> parts;
+  uint64_t bytes = 0;
+
+  // Whether there are more slices than are ever made. The rest of the input is then not read.
+  bool HasTooMany() const {
+    return slice_bytes != 0 && bytes / slice_bytes >= 2 * uint64_t{jobs::kSlicesMax};
+  }
+
+  bool Take(const wire::JobCutResponse& page, wire::JobCutRequest* request) {
+    for (const auto& slice : page.slices()) {
+      parts.push_back({{slice.range().start(), slice.range().end()},
+                       std::max<uint64_t>(slice.bytes(), 1),
+                       GroupId(request->group_id())});
+      bytes += slice.bytes();
+    }
+    request->mutable_range()->set_start(page.next_key());
+    return !page.next_key().empty() && !HasTooMany();
+  }
+
+  absl::StatusOr<std::vector<jobs::Slice>> Finish(const absl::Status& read, uint64_t wanted) {
+    if (HasTooMany()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("slice_bytes is ", slice_bytes, ": its input of ", bytes >> 20,
+                       " MiB or more would be over ", jobs::kSlicesMax, " splits"));
+    }
+    if (!read.ok()) return read;
+    // Each slice shuffles a state for each key that it meets, so fewer slices shuffle less. Over
+    // several groups, a large slice would have to read much from other stores.
+    if (slice_bytes == 0 && aggregates_in_one_group)
+      slice_bytes = std::clamp(2 * bytes / wanted, kFineSliceBytes, 4 * kCoarseSliceBytes);
+    return JoinParts(inputs, std::move(parts), slice_bytes, std::max(wanted, slices_min));
+  }
+};
+
 }  // namespace
 
 std::vector<GroupId> JobsPort::GroupsOf(const std::vector<KeyRange>& ranges) const {
@@ -35,31 +75,31 @@ uint64_t JobsPort::ClusterCores() const {
 
 void JobsPort::AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout,
                       Done<Answers> done) {
-  struct Gathering {
-    size_t waits = 0;
-    Answers answers;
-    absl::Status failed;
-    Done<Answers> done;
-  };
-  auto gathering = std::make_shared<Gathering>();
-  gathering->waits = requests.size();
-  gathering->done = std::move(done);
-  if (requests.empty()) {
-    return loop_->Post([gathering] { gathering->done(std::move(gathering->answers)); });
-  }
+  if (requests.empty()) return loop_->Post([done = std::move(done)] { done(Answers()); });
+  auto answers = std::make_shared<Answers>();
+  FanIn calls(requests.size(), [answers, done = std::move(done)](const absl::Status& status) {
+    status.ok() ? done(std::move(*answers)) : done(status);
+  });
   for (auto& [group, request] : requests) {
-    caller_->ToLeader(group, std::move(request), timeout,
-                      [gathering, group = group](absl::StatusOr<wire::StoreResponse> answer) {
-                        if (answer.ok()) {
-                          gathering->answers[group] = *std::move(answer);
-                        } else if (gathering->failed.ok()) {
-                          gathering->failed = answer.status();
-                        }
-                        if (--gathering->waits > 0) return;
-                        if (!gathering->failed.ok()) return gathering->done(gathering->failed);
-                        gathering->done(std::move(gathering->answers));
-                      });
+    auto take = [answers, calls, group = group](absl::StatusOr<wire::StoreResponse> answer) {
+      if (answer.ok()) (*answers)[group] = std::move(*answer);
+      calls.End(answer.status());
+    };
+    caller_->ToLeader(group, std::move(request), timeout, std::move(take));
   }
+}
+
+void JobsPort::ReadPages(wire::JobCutRequest request, Duration timeout, const TakePage& take,
+                         const FanIn& calls) {
+  const GroupId group(request.group_id());
+  wire::StoreRequest wrapped;
+  *wrapped.mutable_job_cut() = request;
+  auto received = [this, next = std::move(request), timeout, take,
+                   calls](const absl::StatusOr<wire::StoreResponse>& response) mutable {
+    const bool more = response.ok() && take(response->job_cut(), &next) && !calls.failed();
+    more ? ReadPages(std::move(next), timeout, take, calls) : calls.End(response.status());
+  };
+  caller_->ToLeader(group, std::move(wrapped), timeout, lifetime_.Bind(std::move(received)));
 }
 
 // The highest of the groups' clocks, each at `at` at least.
@@ -88,32 +128,6 @@ void JobsPort::Now(const jobs::JobSpec& spec, Done<Timestamp> done) {
   Clocks(ranges, Timestamp(), std::move(done));
 }
 
-struct JobsPort::Cutting {
-  std::vector<KeyRange> inputs;
-  uint64_t slice_bytes = 0;  // as the job wants them; 0: as suits their size
-  uint64_t slices_min = 0;
-  bool aggregates_in_one_group = false;
-  size_t waits = 0;
-  std::vector<InputPart> parts;
-  uint64_t bytes = 0;
-  absl::Status failed;
-  Done<std::vector<jobs::Slice>> done;
-
-  // INVALID_ARGUMENT once there are more than are ever made: the rest need not be looked at.
-  void Add(GroupId group, const wire::JobCutResponse& more) {
-    for (const auto& slice : more.slices()) {
-      parts.push_back({{slice.range().start(), slice.range().end()},
-                       std::max<uint64_t>(slice.bytes(), 1),
-                       group});
-      bytes += slice.bytes();
-    }
-    if (slice_bytes == 0 || bytes / slice_bytes < 2 * uint64_t{jobs::kSlicesMax}) return;
-    failed = absl::InvalidArgumentError(
-        absl::StrCat("slice_bytes is ", slice_bytes, ": its input of ", bytes >> 20,
-                     " MiB or more would be over ", jobs::kSlicesMax, " splits"));
-  }
-};
-
 // What the output may not replace is told before anything is computed.
 void JobsPort::Cut(const jobs::JobKey& job, const jobs::JobSpec& spec, Timestamp at,
                    Done<std::vector<jobs::Slice>> done) {
@@ -134,52 +148,30 @@ void JobsPort::CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs
   cutting->slice_bytes = spec.slice_bytes;
   // With small slices, a change costs a standing job little.
   cutting->slices_min = spec.standing ? 256 : 0;
-  cutting->done = std::move(done);
   aggregates = aggregates && !spec.standing;
-  // First all clocks: what is written from then on is above, wherever shards move.
-  Clocks(cutting->inputs, at, lifetime_.Bind([this, cutting, aggregates](const auto& clock) {
-    if (!clock.ok()) return cutting->done(clock.status());
+  auto cut = [this, cutting, aggregates, done = std::move(done)](const auto& clock) {
+    if (!clock.ok()) return done(clock.status());
     std::vector<GroupId> groups = GroupsOf(cutting->inputs);
     cutting->aggregates_in_one_group = aggregates && groups.size() == 1;
-    cutting->waits = groups.size() * cutting->inputs.size();
-    if (cutting->waits == 0) return cutting->done(absl::UnavailableError("there is no group yet"));
+    const size_t count = groups.size() * cutting->inputs.size();
+    if (count == 0) return done(absl::UnavailableError("there is no group yet"));
+    FanIn calls(count, [this, cutting, done](const absl::Status& status) {
+      done(cutting->Finish(status, SlicesWanted()));
+    });
     for (GroupId group : groups) {
-      for (size_t i = 0; i < cutting->inputs.size(); ++i)
-        CutFrom(cutting, group, i, cutting->inputs[i].start);
+      for (const KeyRange& input : cutting->inputs) {
+        wire::JobCutRequest request;
+        request.set_group_id(group.value());
+        request.mutable_range()->set_start(input.start);
+        request.mutable_range()->set_end(input.end);
+        request.set_slice_bytes(cutting->slice_bytes);
+        ReadPages(std::move(request), kJobCallTimeout, std::bind_front(&Cutting::Take, cutting),
+                  calls);
+      }
     }
-  }));
-}
-
-void JobsPort::CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
-                       const std::string& from) {
-  wire::StoreRequest request;
-  auto* cut = request.mutable_job_cut();
-  cut->set_group_id(group.value());
-  cut->mutable_range()->set_start(from);
-  cut->mutable_range()->set_end(cutting->inputs[input].end);
-  cut->set_slice_bytes(cutting->slice_bytes);
-  auto taken = lifetime_.Bind([this, cutting, group,
-                               input](const absl::StatusOr<wire::StoreResponse>& answer) {
-    if (answer.ok()) {
-      cutting->Add(group, answer->job_cut());
-      const std::string& next = answer->job_cut().next_key();
-      if (!next.empty() && cutting->failed.ok()) return CutFrom(cutting, group, input, next);
-    } else {
-      cutting->failed.Update(answer.status());
-    }
-    if (--cutting->waits > 0) return;
-    if (!cutting->failed.ok()) return cutting->done(cutting->failed);
-    uint64_t slice_bytes = cutting->slice_bytes;
-    // Each slice shuffles a state for each key that it meets, so fewer slices shuffle less. Over
-    // several groups, a large slice would have to read much from other stores.
-    if (slice_bytes == 0 && cutting->aggregates_in_one_group) {
-      slice_bytes =
-          std::clamp(2 * cutting->bytes / SlicesWanted(), kFineSliceBytes, 4 * kCoarseSliceBytes);
-    }
-    cutting->done(JoinParts(cutting->inputs, std::move(cutting->parts), slice_bytes,
-                            std::max(SlicesWanted(), cutting->slices_min)));
-  });
-  caller_->ToLeader(group, std::move(request), kJobCallTimeout, std::move(taken));
+  };
+  // First all clocks: what is written from then on is above, wherever shards move.
+  Clocks(cutting->inputs, at, lifetime_.Bind(std::move(cut)));
 }
 
 // Followers have less to do.

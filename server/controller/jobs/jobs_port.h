@@ -15,6 +15,7 @@
 #include "proto/types/output_step.h"
 #include "server/cluster/jobs/job_store.h"
 #include "server/cluster/jobs/table_reader.h"
+#include "server/cluster/routing/fan_in.h"
 #include "server/cluster/routing/group_caller.h"
 #include "server/controller/jobs/output_publisher.h"
 #include "shardctrler/state/state.h"
@@ -73,40 +74,37 @@ class JobsPort : public jobs::Port {
              Done<jobs::Nothing> done) override;
 
  private:
-  struct Cutting;
-  struct Comparing;  // jobs_port_changes.cc
-  struct Looking;    // jobs_port_rows.cc
-  struct Planning;   // jobs_port_query.cc
-  struct Staging;    // jobs_port_staging_before_v15.h
-  class Rows;        // jobs_port_rows.cc
+  struct Planning;  // jobs_port_query.cc
+  struct Staging;   // jobs_port_staging_before_v15.h
 
   // Groups that have keys of the ranges, or are about to.
   std::vector<GroupId> GroupsOf(const std::vector<KeyRange>& ranges) const;
   using Answers = std::map<GroupId, wire::StoreResponse>;
   // Asks each group's leader: all answers, or the first failure once all have ended.
   void AskAll(std::map<GroupId, wire::StoreRequest> requests, Duration timeout, Done<Answers> done);
+  // Consumes a page, and changes the request to that of the next page. False: none is needed.
+  using TakePage = std::function<bool(const wire::JobCutResponse&, wire::JobCutRequest*)>;
+  // Reads pages from the leader of the request's group, as one of the calls of `calls`. Stops early
+  // if any of these calls fails.
+  void ReadPages(wire::JobCutRequest request, Duration timeout, const TakePage& take,
+                 const FanIn& calls);
   void Clocks(const std::vector<KeyRange>& ranges, Timestamp at, Done<Timestamp> done);
   uint64_t ClusterCores() const;  // at least 1
   uint64_t SlicesWanted() const;
   // `inputs`: in key order. `aggregates`: map tasks shuffle one state for each key.
   void CutInputs(const jobs::JobSpec& spec, std::vector<KeyRange> inputs, bool aggregates,
                  Timestamp at, Done<std::vector<jobs::Slice>> done);
-  void CutFrom(const std::shared_ptr<Cutting>& cutting, GroupId group, size_t input,
-               const std::string& from);
 
   // jobs_port_changes.cc
   // As Changed; the slices cover `ranges`.
   void Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange> slices, Timestamp since,
                Timestamp at, Done<std::vector<uint32_t>> done);
-  void CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
-                   const std::string& from);
 
   // jobs_port_rows.cc: INVALID_ARGUMENT if the output would replace keys that no job has
   // written, and may not.
   void CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec, Done<jobs::Nothing> done);
   // Whether CheckReplaced has anything to check.
   bool ProtectsOtherKeys(const jobs::JobKey& job, const jobs::JobSpec& spec) const;
-  void LookFrom(const std::shared_ptr<Looking>& looking, GroupId group, const std::string& from);
 
   // jobs_port_query.cc
   // INVALID_ARGUMENT if the prefix has a key.

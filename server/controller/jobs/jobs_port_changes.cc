@@ -3,16 +3,41 @@
 #include "server/controller/jobs/jobs_port.h"
 
 namespace kvd::node {
+namespace {
 
-struct JobsPort::Comparing {
+struct Comparing {
   std::vector<KeyRange> slices;
-  Timestamp since;
-  Timestamp at;
-  Done<std::vector<uint32_t>> done;
-  size_t waits = 0;
   std::vector<KeyRange> unchanged;
-  absl::Status failed;
+  // By group: the start of the first slice that did not fit into its last request, or empty.
+  std::map<uint64_t, std::string> unasked;
+
+  void SetRanges(const std::string& from, wire::JobCutRequest* request) {
+    constexpr int kRangesAtOnce = 1'000;
+    request->clear_compared();
+    unasked.erase(request->group_id());
+    for (const KeyRange& slice : slices) {
+      if (!slice.end.empty() && slice.end <= from) continue;
+      if (request->compared_size() == kRangesAtOnce) {
+        unasked[request->group_id()] = slice.start;
+        break;
+      }
+      v1::KeyRange* range = request->add_compared();
+      range->set_start(std::max(slice.start, from));
+      range->set_end(slice.end);
+    }
+  }
+
+  bool Take(const wire::JobCutResponse& page, wire::JobCutRequest* request) {
+    for (const auto& part : page.slices())
+      unchanged.push_back({part.range().start(), part.range().end()});
+    const std::string next =
+        page.next_key().empty() ? unasked[request->group_id()] : page.next_key();
+    if (!next.empty()) SetRanges(next, request);
+    return !next.empty();
+  }
 };
+
+}  // namespace
 
 void JobsPort::Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, Timestamp since,
                        Timestamp at, Done<std::vector<uint32_t>> done) {
@@ -24,50 +49,25 @@ void JobsPort::Changed(const jobs::JobSpec& spec, std::vector<KeyRange> slices, 
 
 void JobsPort::Compare(const std::vector<KeyRange>& ranges, std::vector<KeyRange> slices,
                        Timestamp since, Timestamp at, Done<std::vector<uint32_t>> done) {
-  auto comparing =
-      std::make_shared<Comparing>(Comparing{std::move(slices), since, at, std::move(done)});
-  Clocks(ranges, at, lifetime_.Bind([this, comparing](const auto& clock) {
-    if (!clock.ok()) return comparing->done(clock.status());
+  auto comparing = std::make_shared<Comparing>(Comparing{std::move(slices)});
+  auto compare = [this, comparing, since, at, done = std::move(done)](const auto& clock) {
+    if (!clock.ok()) return done(clock.status());
     std::vector<GroupId> groups = GroupsOf(comparing->slices);
-    comparing->waits = groups.size();
-    for (GroupId group : groups) CompareFrom(comparing, group, "");
-  }));
-}
-
-void JobsPort::CompareFrom(const std::shared_ptr<Comparing>& comparing, GroupId group,
-                           const std::string& from) {
-  constexpr int kRangesAtOnce = 1'000;
-  wire::StoreRequest request;
-  auto* cut = request.mutable_job_cut();
-  cut->set_group_id(group.value());
-  cut->set_since(comparing->since.value());
-  cut->set_at(comparing->at.value());
-  std::string unasked;
-  for (const KeyRange& slice : comparing->slices) {
-    if (!slice.end.empty() && slice.end <= from) continue;
-    if (cut->compared_size() == kRangesAtOnce) {
-      unasked = slice.start;
-      break;
+    FanIn calls(groups.size(), [comparing, done](const absl::Status& status) {
+      if (!status.ok()) return done(status);
+      done(Uncovered(comparing->slices, std::move(comparing->unchanged)));
+    });
+    for (GroupId group : groups) {
+      wire::JobCutRequest request;
+      request.set_group_id(group.value());
+      request.set_since(since.value());
+      request.set_at(at.value());
+      comparing->SetRanges("", &request);
+      ReadPages(std::move(request), std::chrono::seconds(5),
+                std::bind_front(&Comparing::Take, comparing), calls);
     }
-    v1::KeyRange* range = cut->add_compared();
-    range->set_start(std::max(slice.start, from));
-    range->set_end(slice.end);
-  }
-  auto taken = lifetime_.Bind(
-      [this, comparing, group, unasked](const absl::StatusOr<wire::StoreResponse>& answer) {
-        comparing->failed.Update(answer.status());
-        if (comparing->failed.ok()) {
-          const wire::JobCutResponse& told = answer->job_cut();
-          for (const auto& part : told.slices())
-            comparing->unchanged.push_back({part.range().start(), part.range().end()});
-          const std::string& next = told.next_key().empty() ? unasked : told.next_key();
-          if (!next.empty()) return CompareFrom(comparing, group, next);
-        }
-        if (--comparing->waits > 0) return;
-        if (!comparing->failed.ok()) return comparing->done(comparing->failed);
-        comparing->done(Uncovered(comparing->slices, std::move(comparing->unchanged)));
-      });
-  caller_->ToLeader(group, std::move(request), std::chrono::seconds(5), std::move(taken));
+  };
+  Clocks(ranges, at, lifetime_.Bind(std::move(compare)));
 }
 
 }  // namespace kvd::node

@@ -79,12 +79,6 @@ void JobsPort::StageBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& spec
 // A controller that has lost the end of its log may not know that it has decided on the output: no
 // group may give up then what another one shows. Whoever has committed it says so.
 void JobsPort::FindDecision(const std::shared_ptr<Staging>& staging) {
-  struct Finding {
-    size_t waits = 0;
-    Timestamp at;
-    absl::Status failed;
-  };
-  auto finding = std::make_shared<Finding>();
   std::vector<std::pair<GroupId, jobs::JobKey>> outputs;
   for (GroupId group : GroupsOf({RangeOf(staging->spec)}))
     outputs.emplace_back(group, staging->job);
@@ -92,24 +86,22 @@ void JobsPort::FindDecision(const std::shared_ptr<Staging>& staging) {
     for (GroupId group : GroupsOf({*staging->descriptor_keys}))
       outputs.emplace_back(group, DescriptorOwner(staging->job));
   }
-  finding->waits = outputs.size();
   if (outputs.empty()) return Fail(staging, absl::UnavailableError("there is no group yet"));
+  auto decided = std::make_shared<Timestamp>();
+  FanIn calls(outputs.size(), [this, staging, decided](const absl::Status& status) {
+    if (!*decided) return status.ok() ? Open(staging) : Fail(staging, status);
+    jobs::Staged staged;
+    staged.at = *decided;
+    std::exchange(staging->done, nullptr)(std::move(staged));
+  });
   for (const auto& [group, owner] : outputs) {
-    StepAll({{group, StepOf(OutputStepKind::kResolve, owner)}},
-            lifetime_.Bind([this, staging, finding,
-                            group = group](const absl::StatusOr<StepAnswers>& answers) {
-              if (answers.ok() && answers->contains(group))
-                finding->at = std::max(finding->at, answers->at(group).prepared);
-              // It is not committed there.
-              if (!absl::IsFailedPrecondition(answers.status()))
-                finding->failed.Update(answers.status());
-              if (--finding->waits > 0) return;
-              if (!finding->at && finding->failed.ok()) return Open(staging);
-              if (!finding->at) return Fail(staging, finding->failed);
-              jobs::Staged staged;
-              staged.at = finding->at;
-              std::exchange(staging->done, nullptr)(std::move(staged));
-            }));
+    auto take = [decided, calls, group = group](const absl::StatusOr<StepAnswers>& answers) {
+      if (answers.ok() && answers->contains(group))
+        *decided = std::max(*decided, answers->at(group).prepared);
+      // FAILED_PRECONDITION: the group has not committed the output.
+      calls.End(absl::IsFailedPrecondition(answers.status()) ? absl::OkStatus() : answers.status());
+    };
+    StepAll({{group, StepOf(OutputStepKind::kResolve, owner)}}, lifetime_.Bind(take));
   }
 }
 
@@ -302,24 +294,14 @@ void JobsPort::PublishBeforeV15(const jobs::JobKey& job, const jobs::JobSpec& sp
 // Each group by itself: one that can't be reached keeps no other one locked.
 void JobsPort::PublishRange(const jobs::JobKey& owner, const KeyRange& range, Timestamp at,
                             const Done<jobs::Nothing>& done) {
-  struct Publishing {
-    size_t waits = 0;
-    absl::Status failed;
-  };
   std::vector<GroupId> groups = GroupsOf({range});
   if (groups.empty()) return loop_->Post([done] { done(jobs::Nothing()); });
-  auto publishing = std::make_shared<Publishing>();
-  publishing->waits = groups.size();
-  for (GroupId group : groups) {
-    OutputStep commit = StepOf(OutputStepKind::kCommit, owner);
-    commit.at = at;
-    Resolve(group, commit, [publishing, done](const absl::Status& status) {
-      publishing->failed.Update(status);
-      if (--publishing->waits > 0) return;
-      if (!publishing->failed.ok()) return done(publishing->failed);
-      done(jobs::Nothing());
-    });
-  }
+  FanIn calls(groups.size(), [done](const absl::Status& status) {
+    status.ok() ? done(jobs::Nothing()) : done(status);
+  });
+  OutputStep commit = StepOf(OutputStepKind::kCommit, owner);
+  commit.at = at;
+  for (GroupId group : groups) Resolve(group, commit, std::bind_front(&FanIn::End, calls));
 }
 
 // The step, and then others until the group has nothing left.

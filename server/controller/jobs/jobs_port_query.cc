@@ -19,8 +19,6 @@ struct JobsPort::Planning {
 
   std::shared_ptr<const sql::BoundQuery> bound;
   std::vector<std::vector<jobs::Slice>> slices;  // for each of bound->scans()
-  size_t cuts_left = 0;
-  absl::Status cut_error;
   sql::CompiledQuery compiled;
 
   absl::Status Bind() {
@@ -144,22 +142,21 @@ void JobsPort::BindQuery(const std::shared_ptr<Planning>& planning) {
 }
 
 void JobsPort::CutScans(const std::shared_ptr<Planning>& planning) {
-  auto compile = [this, planning] {
-    if (!planning->cut_error.ok()) return planning->done(planning->cut_error, *planning);
+  auto compile = [this, planning](const absl::Status& cut) {
+    if (!cut.ok()) return planning->done(cut, *planning);
     Compile(
         planning, [planning] { return planning->Compile(); },
         [planning] { planning->done(absl::OkStatus(), *planning); });
   };
   const std::vector<KeyRange>& scans = planning->bound->scans();
   planning->slices.resize(scans.size());
-  planning->cuts_left = scans.size();
-  if (scans.empty()) return compile();
+  if (scans.empty()) return compile(absl::OkStatus());
+  FanIn cuts(scans.size(), compile);
   for (size_t i = 0; i < scans.size(); ++i) {
     CutInputs(planning->spec, {scans[i]}, planning->bound->aggregates(), planning->options.at,
-              [planning, i, compile](absl::StatusOr<std::vector<jobs::Slice>> slices) {
-                planning->cut_error.Update(slices.status());
-                if (slices.ok()) planning->slices[i] = *std::move(slices);
-                if (--planning->cuts_left == 0) compile();
+              [planning, i, cuts](absl::StatusOr<std::vector<jobs::Slice>> slices) {
+                if (slices.ok()) planning->slices[i] = std::move(*slices);
+                cuts.End(slices.status());
               });
   }
 }

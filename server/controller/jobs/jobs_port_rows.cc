@@ -83,37 +83,26 @@ class RowGathering : public std::enable_shared_from_this<RowGathering> {
   v1::FetchResultResponse result_;
 };
 
+// The keys that an output would replace, although no job has written them.
+struct ClientKeys {
+  uint64_t found = 0;
+  std::string first;
+
+  bool Take(const wire::JobCutResponse& page, wire::JobCutRequest* request) {
+    if (page.client_keys() != 0 && (found == 0 || page.first_client_key() < first))
+      first = page.first_client_key();
+    found += page.client_keys();
+    request->mutable_range()->set_start(page.next_key());
+    return !page.next_key().empty();
+  }
+};
+
 }  // namespace
 
 void GatherRows(GroupCaller* caller, const std::vector<jobs::Port::Winner>& winners, bool all,
                 bool may_be_files, jobs::Port::Done<jobs::Staged> done) {
   std::make_shared<RowGathering>(caller, winners, all, may_be_files, std::move(done))->Ask();
 }
-
-// Which keys an output would replace though no job has written them.
-struct JobsPort::Looking {
-  std::string prefix;
-  size_t waits = 0;
-  uint64_t found = 0;
-  std::string first;
-  absl::Status failed;
-  Done<jobs::Nothing> done;
-
-  void Add(const wire::JobCutResponse& page) {
-    if (page.client_keys() == 0) return;
-    if (found == 0 || page.first_client_key() < first) first = page.first_client_key();
-    found += page.client_keys();
-  }
-
-  void End() const {
-    if (!failed.ok()) return done(failed);
-    if (found == 0) return done(jobs::Nothing());
-    done(absl::InvalidArgumentError(absl::StrCat(
-        "output.prefix ", Printable(prefix), " has ", found, found == 1 ? " key" : " keys",
-        " that no job has written, the first is ", Printable(first),
-        ". Nothing was replaced; output.replace_all (kvctl: --replace) permits it")));
-  }
-};
 
 bool JobsPort::ProtectsOtherKeys(const jobs::JobKey& job, const jobs::JobSpec& spec) const {
   return spec.version_2 && spec.output.kind == jobs::OutputKind::kReplace &&
@@ -126,37 +115,28 @@ void JobsPort::CheckReplaced(const jobs::JobKey& job, const jobs::JobSpec& spec,
     return CheckDroppable(spec.output, std::move(done));
   if (!ProtectsOtherKeys(job, spec)) return done(jobs::Nothing());
   if (spec.query) return CheckAbsent(spec.output.prefix, std::move(done));
-  auto looking = std::make_shared<Looking>();
-  looking->prefix = spec.output.prefix;
-  looking->done = std::move(done);
-  std::vector<GroupId> groups = GroupsOf({{looking->prefix, PrefixEnd(looking->prefix)}});
-  looking->waits = groups.size();
-  if (groups.empty()) {
-    return loop_->Post(
-        [looking] { looking->done(absl::UnavailableError("there is no group yet")); });
+  const std::string& prefix = spec.output.prefix;
+  std::vector<GroupId> groups = GroupsOf({PrefixRange(prefix)});
+  if (groups.empty())
+    return loop_->Post([done] { done(absl::UnavailableError("there is no group yet")); });
+  auto keys = std::make_shared<ClientKeys>();
+  FanIn calls(groups.size(), [keys, prefix, done = std::move(done)](const absl::Status& status) {
+    if (!status.ok()) return done(status);
+    if (keys->found == 0) return done(jobs::Nothing());
+    done(absl::InvalidArgumentError(
+        absl::StrCat("output.prefix ", Printable(prefix), " has ", keys->found,
+                     keys->found == 1 ? " key" : " keys", " that no job has written, the first is ",
+                     Printable(keys->first),
+                     ". Nothing was replaced; output.replace_all (kvctl: --replace) permits it")));
+  });
+  for (GroupId group : groups) {
+    wire::JobCutRequest request;
+    request.set_group_id(group.value());
+    request.mutable_range()->set_start(prefix);
+    request.mutable_range()->set_end(PrefixEnd(prefix));
+    request.set_find_client_keys(true);
+    ReadPages(std::move(request), kLookTimeout, std::bind_front(&ClientKeys::Take, keys), calls);
   }
-  for (GroupId group : groups) LookFrom(looking, group, looking->prefix);
-}
-
-void JobsPort::LookFrom(const std::shared_ptr<Looking>& looking, GroupId group,
-                        const std::string& from) {
-  wire::StoreRequest request;
-  auto* cut = request.mutable_job_cut();
-  cut->set_group_id(group.value());
-  cut->mutable_range()->set_start(from);
-  cut->mutable_range()->set_end(PrefixEnd(looking->prefix));
-  cut->set_find_client_keys(true);
-  caller_->ToLeader(
-      group, std::move(request), kLookTimeout,
-      lifetime_.Bind([this, looking, group](const absl::StatusOr<wire::StoreResponse>& answer) {
-        looking->failed.Update(answer.status());
-        if (answer.ok()) {
-          looking->Add(answer->job_cut());
-          const std::string& next = answer->job_cut().next_key();
-          if (!next.empty()) return LookFrom(looking, group, next);
-        }
-        if (--looking->waits == 0) looking->End();
-      }));
 }
 
 }  // namespace kvd::node
