@@ -7,7 +7,7 @@
 #include "server/controller/cluster/controller_health.h"
 #include "server/controller/records/background_role.h"
 #include "server/controller/standby/standby_role.h"
-#include "server/grpc/cluster_forward.h"
+#include "server/grpc/cluster_service.h"
 #include "server/health/standby_troubles.h"
 
 namespace kvd::service {
@@ -142,18 +142,11 @@ void ClusterService::AskStores(const std::shared_ptr<Survey>& survey) {
     if (store.gone || id == node_->options().store || store.address.empty()) continue;
     ++survey->awaited;
     if (survey->timed_out.contains(id)) {
-      OnStore(survey, id, store.address, survey->timed_out.at(id), {});
+      OnStore(survey, id, store.address, survey->timed_out.at(id));
       continue;
     }
-    Ask<v1::ListTroublesResponse>(
-        store.address, kHealthTimeout,
-        [&own](auto* stub, auto* context, auto* queue) {
-          return stub->AsyncListTroubles(context, own, queue);
-        },
-        [this, survey, id = id, address = store.address](const absl::Status& status,
-                                                         v1::ListTroublesResponse* told) {
-          OnStore(survey, id, address, status, *told);
-        });
+    calls_.Start(store.address, &v1::Cluster::Stub::AsyncListTroubles, own, kHealthTimeout,
+                 std::bind_front(&ClusterService::OnStore, this, survey, id, store.address));
   }
   FinishSurvey(survey);
 }
@@ -170,11 +163,12 @@ void ClusterService::ProbeController(const std::shared_ptr<Survey>& survey) {
 }
 
 void ClusterService::OnStore(const std::shared_ptr<Survey>& survey, StoreId id,
-                             const std::string& address, const absl::Status& status,
-                             const v1::ListTroublesResponse& told) {
+                             const std::string& address,
+                             const absl::StatusOr<v1::ListTroublesResponse>& response) {
+  const absl::Status& status = response.status();
   std::string store = absl::StrCat("store ", id.value(), " at ", Printable(address));
   if (status.ok()) {
-    survey->Add(told);
+    survey->Add(*response);
   } else if (absl::IsUnimplemented(status)) {
     survey->troubles.push_back(health::MakeTrouble(
         health::TroubleKind::kUpgradeUnfinished, {},

@@ -12,7 +12,7 @@ ClusterService::ClusterService(CqLoop* loop, raft::HostSet* host, node::Node* no
     : loop_(loop),
       host_(host),
       node_(node),
-      network_(network),
+      calls_(loop, network),
       options_(std::move(options)),
       started_(loop->Now()),
       looked_at_(std::chrono::steady_clock::now()),
@@ -147,11 +147,7 @@ void ClusterService::Health(v1::HealthRequest*, const Answer<v1::HealthResponse>
 void ClusterService::TransferLeadership(v1::TransferLeadershipRequest* request,
                                         const Answer<v1::TransferLeadershipResponse>& answer) {
   GroupId group = GroupOf(request->group_id());
-  if (Forwarded(group, request, answer, [](auto* stub, auto* context, const auto& r, auto* queue) {
-        return stub->AsyncTransferLeadership(context, r, queue);
-      })) {
-    return;
-  }
+  if (Forwarded(group, request, answer, &v1::Cluster::Stub::AsyncTransferLeadership)) return;
   const raft::Core& core = host_->core(group);
   ReplicaId target = core.configuration().ReplicaOn(StoreId(request->store_id()));
   if (request->store_id() == 0) {
@@ -205,7 +201,7 @@ void ClusterService::Later(std::function<void()> then, std::function<void()> sto
 void ClusterService::Stop() {
   stopped_ = true;
   health_.Stop();
-  for (grpc::ClientContext* context : forwarded_) context->TryCancel();
+  calls_.Cancel();
   std::map<uint64_t, Waiting> waiting;
   waiting.swap(waiting_);
   for (auto& [id, item] : waiting) item.stopped();

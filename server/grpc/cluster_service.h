@@ -7,10 +7,9 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "proto/network/grpc/grpc_network.h"
+#include "server/grpc/outgoing_calls.h"
 #include "server/grpc/transport/unary.h"
 #include "server/health/health_watch.h"
 #include "server/node/node.h"
@@ -65,7 +64,7 @@ class ClusterService {
   void AskStores(const std::shared_ptr<Survey>& survey);
   void ProbeController(const std::shared_ptr<Survey>& survey);
   void OnStore(const std::shared_ptr<Survey>& survey, StoreId id, const std::string& address,
-               const absl::Status& status, const v1::ListTroublesResponse& told);
+               const absl::StatusOr<v1::ListTroublesResponse>& response);
   void FinishSurvey(const std::shared_ptr<Survey>& survey);
   void FillHealth(health::StoreView* view);
   void NoteLeaderless(const node::ControllerRole& role);
@@ -95,18 +94,15 @@ class ClusterService {
   // Runs `then` after `delay`, unless the service stops before: then `stopped`.
   void Later(std::function<void()> then, std::function<void()> stopped,
              Duration delay = milliseconds(20));
-  // Begins a call of the Cluster service at `address`, on the loop.
-  template <class Response, class Begin>
-  void Ask(const std::string& address, std::chrono::milliseconds timeout, Begin begin,
-           Answer<Response> done);
   // Whether the group's leader is elsewhere and was asked instead.
-  template <class Request, class Response, class Call>
-  bool Forwarded(GroupId group, Request* request, const Answer<Response>& answer, Call call);
+  template <class Request, class Response>
+  bool Forwarded(GroupId group, Request* request, const Answer<Response>& answer,
+                 StubMethod<v1::Cluster::Stub, Request, Response> method);
 
   CqLoop* const loop_;
   raft::HostSet* const host_;
   node::Node* const node_;
-  client::GrpcNetwork* const network_;
+  OutgoingCalls calls_;
   const Options options_;
   const MonotonicTime started_;
   KVD_SERVICE_CLUSTER service_;
@@ -117,7 +113,6 @@ class ClusterService {
   };
   uint64_t next_waiting_ = 1;
   std::map<uint64_t, Waiting> waiting_;
-  std::set<grpc::ClientContext*> forwarded_;
   // Groups that no store tells the controller's leader, if that is here, to lead; and since when.
   std::map<GroupId, MonotonicTime> leaderless_;
   const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();

@@ -9,11 +9,7 @@ namespace kvd::service {
 void ClusterService::StartVerification(v1::StartVerificationRequest* request,
                                        const Answer<v1::StartVerificationResponse>& answer) {
   GroupId group = GroupOf(request->group_id());
-  if (Forwarded(group, request, answer, [](auto* stub, auto* context, const auto& r, auto* queue) {
-        return stub->AsyncStartVerification(context, r, queue);
-      })) {
-    return;
-  }
+  if (Forwarded(group, request, answer, &v1::Cluster::Stub::AsyncStartVerification)) return;
   shard::Command command;
   command.kind = shard::CommandKind::kVerify;
   uint64_t id = loop_->random().Next() | 1;

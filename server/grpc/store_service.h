@@ -2,11 +2,8 @@
 // controller and groups need.
 #pragma once
 
-#include <memory>
-#include <set>
-
 #include "kvd/internal/v1/store.grpc.pb.h"
-#include "proto/network/grpc/grpc_network.h"
+#include "server/grpc/outgoing_calls.h"
 #include "server/grpc/transport/unary.h"
 #include "server/node/node.h"
 
@@ -15,7 +12,8 @@ namespace kvd::service {
 class GrpcStoreCaller : public node::StoreCaller {
  public:
   // Both outlive it.
-  GrpcStoreCaller(CqLoop* loop, client::GrpcNetwork* network) : loop_(loop), network_(network) {}
+  GrpcStoreCaller(CqLoop* loop, client::GrpcNetwork* network)
+      : loop_(loop), network_(network), calls_(loop, network) {}
 
   void Call(const std::string& address, internal::v1::StoreRequest request, Duration timeout,
             node::StoreDone done) override;
@@ -23,12 +21,10 @@ class GrpcStoreCaller : public node::StoreCaller {
   void Stop();
 
  private:
-  struct State;
-
   CqLoop* const loop_;
   client::GrpcNetwork* const network_;
   bool stopped_ = false;
-  std::set<grpc::ClientContext*> calls_;
+  OutgoingCalls calls_;
 };
 
 class StoreService {

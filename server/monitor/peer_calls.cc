@@ -20,8 +20,4 @@ std::set<StoreId> PeerCalls::ControllerStores() const {
   return stores;
 }
 
-void PeerCalls::Stop() {
-  for (grpc::ClientContext* context : in_flight_) context->TryCancel();
-}
-
 }  // namespace kvd::monitor

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "kvd/v1/monitor.grpc.pb.h"
-#include "proto/network/grpc/grpc_network.h"
+#include "server/grpc/outgoing_calls.h"
 #include "server/node/node.h"
 
 namespace kvd::monitor {
@@ -19,7 +19,7 @@ class PeerCalls {
 
   // All arguments outlive it.
   PeerCalls(CqLoop* loop, node::Node* node, client::GrpcNetwork* network)
-      : loop_(loop), node_(node), network_(network) {}
+      : node_(node), calls_(loop, network) {}
 
   std::set<StoreId> AllStores() const;
   std::set<StoreId> ControllerStores() const;
@@ -29,41 +29,25 @@ class PeerCalls {
   template <class Response, class Method, class Request>
   void Call(std::set<StoreId> stores, Method method, const Request& request,
             const std::function<void(Results<Response>)>& done) {
-    struct State {
-      grpc::ClientContext context;
-      Response response;
-      grpc::Status status;
-    };
     stores.erase(self());
     if (stores.empty()) return done({});
     auto results = std::make_shared<Results<Response>>();
     for (StoreId store : stores) {
-      auto call = std::make_shared<State>();
-      call->context.set_deadline(std::chrono::steady_clock::now() + std::chrono::seconds(1));
-      in_flight_.insert(&call->context);
-      auto finish = [this, call, store, results, done, count = stores.size()](bool) {
-        in_flight_.erase(&call->context);
-        if (call->status.ok()) {
-          results->emplace(store, std::move(call->response));
-        } else {
-          results->emplace(store, client::FromGrpc(call->status));
-        }
+      auto finish = [store, results, done, count = stores.size()](absl::StatusOr<Response> result) {
+        results->emplace(store, std::move(result));
         if (results->size() == count) done(std::move(*results));
       };
-      v1::Monitor::Stub stub(network_->ChannelTo(node_->routing().AddressOf(store)));
-      (stub.*method)(&call->context, request, loop_->queue())
-          ->Finish(&call->response, &call->status, CqOnce::Make(finish));
+      calls_.Start(node_->routing().AddressOf(store), method, request, std::chrono::seconds(1),
+                   finish);
     }
   }
 
   // Cancels the calls in flight.
-  void Stop();
+  void Stop() { calls_.Cancel(); }
 
  private:
-  CqLoop* const loop_;
   node::Node* const node_;
-  client::GrpcNetwork* const network_;
-  std::set<grpc::ClientContext*> in_flight_;
+  service::OutgoingCalls calls_;
 };
 
 }  // namespace kvd::monitor
