@@ -28,6 +28,14 @@ class JobsService::JobStream : public StreamCall<Stream> {
   explicit JobStream(JobsService* owner) : owner_(owner), writer_(&context_) {}
 
  protected:
+  // The tag of a new call: accepts the next call, and calls `begin` if the gate allows this one.
+  CqTag* OnAccepted(std::function<void()> begin) {
+    return this->AcceptTag(owner_, &owner_->stopped_, [this, begin = std::move(begin)] {
+      heard_ = owner_->loop_->Now();
+      IfAllowed(begin);
+    });
+  }
+
   // Calls `then` if the caller may see the job, and else ends the stream. Asks the gate at the
   // first call, and whenever the rules have changed.
   void IfAllowed(const std::function<void()>& then) {
@@ -67,6 +75,7 @@ class JobsService::JobStream : public StreamCall<Stream> {
   std::unique_ptr<admission::Ticket> ticket_;
   grpc::ServerAsyncWriter<Response> writer_;
   std::unique_ptr<Timer> timer_;
+  MonotonicTime heard_;  // the start of the present wait for another store
 };
 
 class JobsService::WatchStream
@@ -77,12 +86,7 @@ class JobsService::WatchStream
 
   void Accept() {
     owner_->service_.RequestWatchJob(&context_, &request_, &writer_, owner_->queue_, owner_->queue_,
-                                     Tag([this](bool ok) {
-                                       if (!ok) return;
-                                       if (!owner_->stopped_) owner_->AcceptWatch();
-                                       heard_ = owner_->loop_->Now();
-                                       Look();
-                                     }));
+                                     OnAccepted([this] { AskLeader(); }));
   }
 
  private:
@@ -132,7 +136,6 @@ class JobsService::WatchStream
 
   v1::GetJobResponse response_;
   std::string last_;
-  MonotonicTime heard_;
   MonotonicTime written_ = kLongAgo;
   MonotonicTime next_look_ = kLongAgo;
 };
@@ -147,12 +150,7 @@ class JobsService::ResultStream
 
   void Accept() {
     owner_->service_.RequestFetchResult(&context_, &request_, &writer_, owner_->queue_,
-                                        owner_->queue_, Tag([this](bool ok) {
-                                          if (!ok) return;
-                                          if (!owner_->stopped_) owner_->AcceptResult();
-                                          heard_ = owner_->loop_->Now();
-                                          IfAllowed([this] { Find(); });
-                                        }));
+                                        owner_->queue_, OnAccepted([this] { Find(); }));
   }
 
  private:
@@ -252,7 +250,6 @@ class JobsService::ResultStream
   uint32_t at_ = 0;
   uint32_t end_ = 0;
   uint64_t from_ = 0;
-  MonotonicTime heard_;  // since then rows are waited for
 };
 
 void JobsService::AcceptResult() { std::make_shared<ResultStream>(this)->Accept(); }

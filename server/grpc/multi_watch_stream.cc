@@ -19,16 +19,13 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   explicit MultiWatchStream(KvService* owner) : owner_(owner), stream_(&context_) {}
 
   void Accept() {
-    auto accepted = [this](bool ok) {
-      if (!ok) return;
-      if (!owner_->stopped_) std::make_shared<MultiWatchStream>(owner_)->Accept();
+    CqTag* tag = AcceptTag(owner_, &owner_->stopped_, [this] {
       peer_ = PeerOf(owner_->gate_, context_);
       ticket_ = std::make_unique<admission::Ticket>(ConnectionOf(owner_->requests_, peer_));
       absl::Status opened = ticket_->OpenStream("MultiWatch");
       opened.ok() ? Read() : End(opened);
-    };
-    owner_->service_.RequestMultiWatch(&context_, &stream_, owner_->queue_, owner_->queue_,
-                                       Tag(accepted));
+    });
+    owner_->service_.RequestMultiWatch(&context_, &stream_, owner_->queue_, owner_->queue_, tag);
   }
 
  private:

@@ -16,9 +16,7 @@ class KvService::PagedStream : public StreamCall<Stream> {
  protected:
   // The tag of a new call: accepts the next call, and begins this one if the gate allows it.
   CqTag* OnAccepted() {
-    return this->Tag([this](bool ok) {
-      if (!ok) return;
-      if (!owner_->stopped_) std::make_shared<Stream>(owner_)->Accept();
+    return this->AcceptTag(owner_, &owner_->stopped_, [this] {
       start_ = owner_->loop_->Now();
       Peer peer = PeerOf(owner_->gate_, context_);
       ticket_ = std::make_unique<admission::Ticket>(ConnectionOf(owner_->requests_, peer));

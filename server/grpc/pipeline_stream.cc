@@ -27,13 +27,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
 
   void Accept() {
     owner_->service_.RequestPipeline(&context_, &stream_, owner_->queue_, owner_->queue_,
-                                     Tag([this](bool ok) {
-                                       if (!ok) return;
-                                       if (!owner_->stopped_) {
-                                         std::make_shared<PipelineStream>(owner_)->Accept();
-                                       }
-                                       Begin();
-                                     }));
+                                     AcceptTag(owner_, &owner_->stopped_, [this] { Begin(); }));
   }
 
  private:

@@ -60,14 +60,9 @@ class ReflectionService::Stream : public StreamCall<Stream> {
   explicit Stream(ReflectionService* owner) : owner_(owner), stream_(&context_) {}
 
   void Accept() {
+    CqTag* tag = AcceptTag(owner_, &owner_->stopped_, [this] { Read(); });
     owner_->service_.RequestServerReflectionInfo(&context_, &stream_, owner_->queue_,
-                                                 owner_->queue_, Tag([this](bool ok) {
-                                                   if (!ok) return;
-                                                   if (!owner_->stopped_) {
-                                                     std::make_shared<Stream>(owner_)->Accept();
-                                                   }
-                                                   Read();
-                                                 }));
+                                                 owner_->queue_, tag);
   }
 
  private:

@@ -5,11 +5,12 @@
 
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/etcd/grpc/grpc_call.h"
+#include "server/grpc/transport/unary.h"
 
 namespace kvd::etcd {
 namespace {
 
-class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream> {
+class GrpcStream : public Reply, public service::StreamCall<GrpcStream> {
  public:
   explicit GrpcStream(const GrpcMethod& method) : method_(method), stream_(&context_) {}
 
@@ -50,11 +51,6 @@ class GrpcStream : public Reply, public std::enable_shared_from_this<GrpcStream>
  private:
   static constexpr size_t kMessageBytes = 64;  // of memory, beside its own
   static constexpr size_t kUnsentBytesMax = 8 << 20;
-
-  template <class F>
-  CqTag* Tag(F f) {
-    return CqOnce::Make([self = shared_from_this(), f](bool ok) { f(ok); });
-  }
 
   // Reads ahead of the requests that wait for their turn.
   void Read() {

@@ -29,8 +29,21 @@ Duration TimeLeft(const grpc::ServerContext& context);
 template <class Stream>
 class StreamCall : public std::enable_shared_from_this<Stream> {
  protected:
-  CqTag* Tag(std::function<void(bool)> f) {
-    return CqOnce::Make([self = this->shared_from_this(), f = std::move(f)](bool ok) { f(ok); });
+  template <class Callback>
+  CqTag* Tag(Callback callback) {
+    return CqOnce::Make([self = this->shared_from_this(), callback = std::move(callback)](bool ok) {
+      callback(ok);
+    });
+  }
+  // The tag for the arrival of a call. Has a new Stream(owner) accept the next call unless the
+  // service has stopped, and then calls `begin`.
+  template <class Service>
+  CqTag* AcceptTag(Service* owner, const bool* stopped, std::function<void()> begin) {
+    return Tag([owner, stopped, begin = std::move(begin)](bool ok) {
+      if (!ok) return;
+      if (!*stopped) std::make_shared<Stream>(owner)->Accept();
+      begin();
+    });
   }
 };
 
