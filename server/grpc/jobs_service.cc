@@ -62,9 +62,7 @@ void JobsService::ReadParts(node::TableRead read,
                             const node::JobStore::Done<std::vector<TablePart>>& done) {
   auto execute = [this](RequestItem item, std::function<void(ResponseItem)> respond) {
     if (!stopped_) return node_->dispatcher().Execute(std::move(item), std::move(respond));
-    ResponseItem refusal;
-    SetError(absl::UnavailableError("the store is stopping"), &refusal);
-    respond(std::move(refusal));
+    respond(ErrorItem(absl::UnavailableError("the store is stopping")));
   };
   node::ReadTableParts(loop_, execute, std::move(read),
                        [this, done](absl::StatusOr<std::vector<TablePart>> parts) {

@@ -40,9 +40,7 @@ struct KvService::Trace {
 void KvService::Refuse(const RequestItem& item, const absl::Status& status,
                        const ItemCallback& done) {
   metrics_->Observe(item.request_case(), static_cast<int>(status.code()), 0);
-  ResponseItem out;
-  SetError(status, &out);
-  done(std::move(out));
+  done(ErrorItem(status));
 }
 
 void KvService::ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCallback done) {
@@ -59,11 +57,7 @@ void KvService::ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCal
 }
 
 void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback done) {
-  if (stopped_) {
-    ResponseItem out;
-    SetError(absl::UnavailableError("the store is stopping"), &out);
-    return done(std::move(out));
-  }
+  if (stopped_) return done(ErrorItem(absl::UnavailableError("the store is stopping")));
   if (item.has_delete_range() && !item.delete_range().has_range() && delete_all_guard_ &&
       !item.delete_range().header().forwarded())
     return ExecuteDeleteAll(origin, std::move(item), std::move(done));

@@ -19,12 +19,7 @@ struct Deletion {
   uint64_t read_at = 0;
 
   const v1::DeleteRangeRequest& request() const { return asked.delete_range(); }
-  void Fail(const absl::Status& why) const {
-    ResponseItem out;
-    out.set_id(asked.id());
-    SetError(why, &out);
-    done(std::move(out));
-  }
+  void Fail(const absl::Status& why) const { done(ErrorItem(why, asked.id())); }
 };
 using DeletionPtr = std::shared_ptr<Deletion>;
 

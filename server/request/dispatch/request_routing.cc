@@ -45,8 +45,6 @@ void RequestRouting::Respond(const RequestPtr& request, const Route& route, Time
 
 void RequestRouting::Refuse(const RequestItem& item, const Route& route, const absl::Status& status,
                             const ItemCallback& done) {
-  ResponseItem out;
-  out.set_id(item.id());
   absl::Status told = status;
   // Who is in the way here knows of no addresses.
   if (ReasonOf(status) == ErrorReason::kNotLeader)
@@ -55,8 +53,7 @@ void RequestRouting::Refuse(const RequestItem& item, const Route& route, const a
   if (route.group && HeaderOf(item) != nullptr &&
       ReadOptionsOf(item).consistency() != v1::ReadOptions::BOUNDED_STALE)
     refusals_.Note(context_.loop->Now(), route.group, RoutingKey(item), told);
-  SetError(told, &out);
-  done(std::move(out));
+  done(ErrorItem(told, item.id()));
 }
 
 }  // namespace kvd::service

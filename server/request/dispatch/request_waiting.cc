@@ -203,10 +203,7 @@ void RequestWaiting::InOwnersTurn(const RequestPtr& request, Task task) {
 Task RequestWaiting::UnlessStopped(const RequestPtr& request, Task task) {
   return [alive = context_.lifetime.Observe(), request, task = std::move(task)]() mutable {
     if (!alive.expired()) return task();
-    ResponseItem out;
-    out.set_id(request->item.id());
-    SetError(absl::UnavailableError("the store is stopping"), &out);
-    request->done(std::move(out));
+    request->done(ErrorItem(absl::UnavailableError("the store is stopping"), request->item.id()));
   };
 }
 

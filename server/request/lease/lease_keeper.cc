@@ -92,9 +92,7 @@ Execute LeaseKeeper::InOffice() const {
   return [this, alive = lifetime_.Observe(), office = *office_](
              RequestItem item, std::function<void(ResponseItem)> done) {
     if (!alive.expired()) return execute_(office, std::move(item), std::move(done));
-    ResponseItem out;
-    service::SetError(Stopping(), &out);
-    done(std::move(out));
+    done(service::ErrorItem(Stopping()));
   };
 }
 

@@ -76,6 +76,13 @@ void SetError(const absl::Status& status, ResponseItem* out) {
   KVD_CHECK(out->mutable_error()->ParseFromString(SerializeStatus(status)));
 }
 
+ResponseItem ErrorItem(const absl::Status& status, uint64_t id) {
+  ResponseItem out;
+  out.set_id(id);
+  SetError(status, &out);
+  return out;
+}
+
 absl::Status ErrorOf(const ResponseItem& item) {
   if (!item.has_error()) return absl::OkStatus();
   return ParseStatus(item.error().SerializeAsString());

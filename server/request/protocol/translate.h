@@ -32,6 +32,8 @@ void ToVersion(Timestamp timestamp, const storage::Version& version, bool keys_o
                v1::Version* out);
 
 void SetError(const absl::Status& status, ResponseItem* out);
+// The response to the request `id` that has failed with `status`.
+ResponseItem ErrorItem(const absl::Status& status, uint64_t id = 0);
 absl::Status ErrorOf(const ResponseItem& item);
 void ToShard(GroupId group, const shard::ShardDescriptor& shard, v1::ShardDescriptor* out);
 
