@@ -51,9 +51,7 @@ void KvService::ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCal
     allowed.ok() ? Execute(origin, RequestItem(item), done) : Refuse(item, allowed, done);
   };
   delete_all_guard_(absl::StrCat("user=", Printable(peer.name), " from=", peer.address),
-                    [loop = loop_, decided](const absl::Status& allowed) {
-                      loop->Post([decided, allowed] { decided(allowed); });
-                    });
+                    Posted(loop_, std::move(decided)));
 }
 
 void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback done) {

@@ -49,18 +49,6 @@ Settings MostOfAll() {
   return settings;
 }
 
-class Work : public kvd::Job {
- public:
-  explicit Work(std::function<void()> work) : work_(std::move(work)) {}
-  bool Step() override {
-    work_();
-    return false;
-  }
-
- private:
-  const std::function<void()> work_;
-};
-
 }  // namespace
 
 LocalJobs::LocalJobs(uint64_t incarnation, const RunnerOptions& options, Loop* loop,
@@ -117,14 +105,13 @@ void LocalJobs::Stop() {
 
 template <class T>
 void LocalJobs::Run(ThreadWorker* worker, std::function<absl::StatusOr<T>()> work, Done<T> done) {
-  worker->Run(
-      std::make_unique<Work>([loop = loop_, work = std::move(work), done = std::move(done)] {
-        absl::StatusOr<T> result = absl::UnknownError("");
-        // A request must not end the store.
-        auto thrown = ExceptionOf([&] { result = work(); });
-        if (thrown) result = absl::InternalError(*thrown);
-        loop->Post([done, result = std::move(result)]() mutable { done(std::move(result)); });
-      }));
+  worker->Run(MakeJob([loop = loop_, work = std::move(work), done = std::move(done)] {
+    absl::StatusOr<T> result = absl::UnknownError("");
+    // A request must not end the store.
+    auto thrown = ExceptionOf([&] { result = work(); });
+    if (thrown) result = absl::InternalError(*thrown);
+    loop->Post([done, result = std::move(result)]() mutable { done(std::move(result)); });
+  }));
 }
 
 absl::StatusOr<node::OutputPage> LocalJobs::MakePage(const node::OutputPageRequest& request) {
