@@ -103,9 +103,7 @@ void ServedKeyspaces::FillReport(internal::v1::KeyspacesReport* report) const {
 void ServedKeyspaces::Collect(service::Metrics* metrics) {
   for (const auto& [name, served] : served_) {
     const std::map<std::string, std::string> labels = {{"keyspace", name}};
-    auto set = [&](const char* metric, const char* help, auto value) {
-      metrics->Set(metric, help, static_cast<double>(value), labels);
-    };
+    auto set = metrics->GaugeSetter(labels);
     etcd::KeyspaceView& view = *served.view;
     const auto& status = served.duty->status();
     set("kvd_etcd_has_leader", "1 if the keyspace has had a leader within the last 3 s",

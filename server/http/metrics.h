@@ -59,6 +59,13 @@ class Metrics {
   void Set(const std::string& name, const std::string& help, double value,
            const std::map<std::string, std::string>& labels = {});
 
+  // Returns a function of a name, a help text and any number that calls Set with these labels.
+  auto GaugeSetter(std::map<std::string, std::string> labels = {}) {
+    return [this, labels = std::move(labels)](const char* name, const char* help, auto value) {
+      Set(name, help, static_cast<double>(value), labels);
+    };
+  }
+
   // Sets a counter to `total`, which never falls. Thread-safe.
   void SetTotal(const std::string& name, const std::string& help, double total,
                 const std::map<std::string, std::string>& labels = {});

@@ -9,10 +9,7 @@ void CollectQuotas(const v1::ListQuotasResponse& quotas, service::Metrics* metri
   for (const auto& entry : quotas.quotas()) {
     StorageQuota quota{entry.quota().prefix(), entry.quota().bytes(),
                        entry.quota().history_bytes()};
-    auto set = [&](const char* metric, const char* help, uint64_t bytes) {
-      metrics->Set(metric, help, static_cast<double>(bytes),
-                   {{"prefix", absl::CHexEscape(quota.prefix)}});
-    };
+    auto set = metrics->GaugeSetter({{"prefix", absl::CHexEscape(quota.prefix)}});
     set("kvd_quota_bytes", "Limit on the current values of a prefix, or 0", quota.bytes);
     set("kvd_quota_live_bytes", "Size of the current values of a prefix", entry.live_bytes());
     set("kvd_quota_history_limit_bytes", "Limit on the history of a prefix", quota.HistoryLimit());

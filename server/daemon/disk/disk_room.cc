@@ -87,9 +87,7 @@ void DiskRoom::Fill(v1::StatusResponse* out) const {
 }
 
 void DiskRoom::Collect(service::Metrics* metrics) const {
-  auto set = [metrics](const char* name, const char* help, auto value) {
-    metrics->Set(name, help, static_cast<double>(value));
-  };
+  auto set = metrics->GaugeSetter();
   set("kvd_disk_free_bytes", "Bytes free on the data directory's disk", guard().free_bytes());
   set("kvd_disk_state",
       "Disk space: 0 sufficient, 1 low (writes that add data are rejected), 2 critical (all writes "

@@ -111,9 +111,7 @@ void CollectTroubles(const v1::ListTroublesResponse& own, service::Metrics* metr
 void CollectCopies(const std::vector<raft::CopyProgress>& copies, service::Metrics* metrics) {
   auto collect = [metrics](const raft::CopyProgress& copy,
                            const std::map<std::string, std::string>& labels) {
-    auto set = [&](const char* name, const char* help, uint64_t value) {
-      metrics->Set(name, help, static_cast<double>(value), labels);
-    };
+    auto set = metrics->GaugeSetter(labels);
     set("kvd_copy_done_bytes", "Bytes that a snapshot, log replay or shard move has copied",
         copy.bytes);
     set("kvd_copy_size_bytes", "Estimated size of the copy", copy.Total());
@@ -133,9 +131,7 @@ void CollectCopies(const std::vector<raft::CopyProgress>& copies, service::Metri
 }
 
 void CollectStandby(const v1::StandbyStatus& status, service::Metrics* metrics) {
-  auto set = [metrics](const char* name, const char* help, double value) {
-    metrics->Set(name, help, value, {{"by", "leader"}});
-  };
+  auto set = metrics->GaugeSetter({{"by", "leader"}});
   const bool follows = !status.addresses().empty();
   set("kvd_standby", "1 if the cluster follows a primary", follows ? 1 : 0);
   set("kvd_standby_lag_seconds",
@@ -178,10 +174,7 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
   CollectTroubles(own, metrics);
   if (!leads) return;
   const shardctrler::State& state = role->state();
-  std::map<std::string, std::string> labels = {{"by", "leader"}};
-  auto set = [&](const char* name, const char* help, auto value) {
-    metrics->Set(name, help, static_cast<double>(value), labels);
-  };
+  auto set = metrics->GaugeSetter({{"by", "leader"}});
   set("kvd_controller_groups", "Data groups", state.groups().size() - 1);
   set("kvd_controller_shards", "Shards", state.shards().size());
   set("kvd_controller_config", "Number of the newest config", state.ids().config.value());

@@ -10,9 +10,7 @@ using GroupLabels = std::map<std::string, std::string>;
 void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels& labels,
                     service::Metrics* metrics) {
   const raft::Core& core = host.core(group);
-  auto set = [&](const char* name, const char* help, auto value) {
-    metrics->Set(name, help, static_cast<double>(value), labels);
-  };
+  auto set = metrics->GaugeSetter(labels);
   set("kvd_raft_term", "Current term", core.term().value());
   set("kvd_raft_is_leader", "1 if this store leads the group", core.IsLeader() ? 1 : 0);
   set("kvd_raft_leader_store", "Store believed to lead, 0 if unknown",
@@ -54,9 +52,7 @@ void CollectReplica(const raft::HostSet& host, GroupId group, const GroupLabels&
 
 void CollectShards(const shard::DataGroup& state, bool leads, const GroupLabels& labels,
                    service::Metrics* metrics) {
-  auto set = [&](const char* name, const char* help, auto value) {
-    metrics->Set(name, help, static_cast<double>(value), labels);
-  };
+  auto set = metrics->GaugeSetter(labels);
   set("kvd_group_shards", "Shards of the group", state.meta().shards.shards().size());
   if (!leads) return;
   shard::ShardStats all;
