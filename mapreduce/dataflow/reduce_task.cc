@@ -5,7 +5,6 @@
 
 #include "mapreduce/dataflow/files/shuffle_file.h"
 #include "mapreduce/dataflow/fold.h"
-#include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/dataflow/runs.h"
 
 namespace kvd::mapreduce {
@@ -42,7 +41,7 @@ class ReduceTask {
 
   absl::StatusOr<ReduceTaskResult> Run(std::vector<std::unique_ptr<BlockSource>> sources) {
     if (options_.reduce != nullptr)
-      options_.reduce->AllowSpills({options_.directory, options_.memory_bytes / 2, &disk_});
+      options_.reduce->AllowSpills({output_.directory, output_.memory_bytes / 2, &disk_});
     bool sort = options_.reduce != nullptr && !options_.reduce_keeps_order;
     return sort ? RunSorted(std::move(sources)) : RunOrdered(std::move(sources));
   }
@@ -51,28 +50,24 @@ class ReduceTask {
   using Sources = std::vector<std::unique_ptr<BlockSource>>;
 
   absl::StatusOr<ReduceTaskResult> RunOrdered(Sources sources) {
-    auto writer = ShuffleFileWriter::Create(options_.path, 1, &disk_);
+    auto writer = ShuffleFileWriter::Create(output_.path, 1, &disk_);
     if (!writer.ok()) return writer.status();
-    OrderedEmitter emitter((*writer)->blocks(), options_.output_bytes);
-    absl::Status status = Merge(std::move(sources), options_.memory_bytes, &emitter, &emitter);
+    OrderedEmitter emitter((*writer)->blocks(), output_.output_bytes);
+    absl::Status status = Merge(std::move(sources), output_.memory_bytes, &emitter, &emitter);
     if (status.ok()) status = emitter.failed();
     if (!status.ok()) return status;
-    auto info = (*writer)->Finish(options_.sync);
+    auto info = (*writer)->Finish(output_.sync);
     if (!info.ok()) return info.status();
     return ReduceTaskResult{*std::move(info), emitter.counters()};
   }
 
   absl::StatusOr<ReduceTaskResult> RunSorted(Sources sources) {
-    MapOutputOptions sorted;
-    sorted.directory = options_.directory;
-    sorted.path = options_.path;
-    sorted.memory_bytes = std::max(options_.memory_bytes / 2, kTaskMemoryMin);
-    sorted.output_bytes = options_.output_bytes;
-    sorted.sync = options_.sync;
+    MapOutputOptions sorted = output_;
+    sorted.memory_bytes = std::max(output_.memory_bytes / 2, kTaskMemoryMin);
     auto output = MapOutput::Create(std::move(sorted), &disk_);
     if (!output.ok()) return output.status();
     absl::Status status =
-        Merge(std::move(sources), options_.memory_bytes / 2, nullptr, output->get());
+        Merge(std::move(sources), output_.memory_bytes / 2, nullptr, output->get());
     if (!status.ok()) return status;
     auto info = (*output)->Finish();
     if (!info.ok()) return info.status();
@@ -81,7 +76,7 @@ class ReduceTask {
 
   // Pairs go to `sink` if there is no reduce function, and else what it emits to `emitter`.
   absl::Status Merge(Sources sources, uint64_t memory_bytes, PairSink* sink, Emitter* emitter) {
-    MergeOptions merge{options_.directory, memory_bytes, &disk_};
+    MergeOptions merge{output_.directory, memory_bytes, &disk_};
     Fold step = [this](PairStream* in, PairSink* out) {
       if (!aggregator_) return CopyPairs(in, out);
       AggregatedPairs states(in, &*aggregator_, AggregatedPairs::Give::kState);
@@ -102,8 +97,9 @@ class ReduceTask {
   }
 
   const ReduceTaskOptions& options_;
+  const MapOutputOptions& output_ = options_.output;
   std::optional<Aggregator> aggregator_;
-  WriteBudget disk_{"spill_bytes", options_.spill_bytes, options_.cancelled, options_.disk_room};
+  WriteBudget disk_{"spill_bytes", output_.spill_bytes, output_.cancelled, output_.disk_room};
 };
 
 }  // namespace

@@ -2,11 +2,8 @@
 // key, and leaves a sorted, checksummed file.
 #pragma once
 
-#include <atomic>
-#include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -14,15 +11,15 @@
 #include "mapreduce/dataflow/emitters.h"
 #include "mapreduce/dataflow/files/block_file.h"
 #include "mapreduce/dataflow/files/block_source.h"
+#include "mapreduce/dataflow/map_output.h"
 #include "mapreduce/interface/function.h"
 
 namespace kvd::mapreduce {
 
 struct ReduceTaskOptions {
-  // Where runs are put; it exists. They have no names there.
-  std::string directory;
-  // The output: a shuffle file of one partition, see ShuffleFileWriter.
-  std::string path;
+  // The output file and the limits of the task. The memory is for the blocks of a merge, and for
+  // sorting once more. Requires: one partition, no aggregator and no combine function.
+  MapOutputOptions output;
   // What map outputs were made with. Its final values are the output, or what `reduce` is called
   // with, one a key.
   std::optional<AggregatorSpec> aggregator;
@@ -31,18 +28,6 @@ struct ReduceTaskOptions {
   // `reduce` emits keys that never fall, such as only those that it is called with. Otherwise what
   // it emits is sorted once more.
   bool reduce_keeps_order = true;
-  // For the blocks of a merge, and for sorting once more.
-  uint64_t memory_bytes = 64 << 20;
-  // Of runs and the output together.
-  uint64_t spill_bytes = uint64_t{4} << 30;
-  // Of what is emitted.
-  uint64_t output_bytes = uint64_t{16} << 30;
-  // Whether the file must survive a power cut.
-  bool sync = true;
-  // Ends the task with CANCELLED at the next block that it writes. Outlives the task; may be null.
-  const std::atomic<bool>* cancelled = nullptr;
-  // Of the disk that it writes to. Outlives the task; may be null.
-  DiskRoom* disk_room = nullptr;
 };
 
 struct ReduceTaskResult {

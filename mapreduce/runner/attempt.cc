@@ -149,15 +149,18 @@ absl::Status AttemptRunner::ReadSlice(const ClusterData::RowSink& sink) {
   }
 }
 
+TaskOutput AttemptRunner::MakeOutput(bool sync) const {
+  return {directory_,
+          shop_.files->PathOf(assignment_.id),
+          assignment_.partitions,
+          assignment_.splitters,
+          sync,
+          shop_.disk_room,
+          shop_.memory_max};
+}
+
 absl::Status AttemptRunner::RunMap(AttemptResult* result) {
-  TaskOutput output{directory_,
-                    shop_.files->PathOf(assignment_.id),
-                    assignment_.partitions,
-                    assignment_.splitters,
-                    IsDirect(*assignment_.spec),
-                    shop_.disk_room,
-                    shop_.memory_max};
-  auto task = MapTask::Create(&code_, output);
+  auto task = MapTask::Create(&code_, MakeOutput(/*sync=*/IsDirect(*assignment_.spec)));
   if (!task.ok()) return task.status();
   absl::Status status =
       ReadSlice([&task](std::span<const Record> batch) { return (*task)->Map(batch); });
@@ -204,10 +207,7 @@ absl::Status AttemptRunner::RunSample(AttemptResult* result) {
 absl::Status AttemptRunner::RunReduceTask(AttemptResult* result) {
   auto sources = OpenSources(assignment_.sources, assignment_.id.task.number);
   if (!sources.ok()) return sources.status();
-  TaskOutput output{
-      directory_,      shop_.files->PathOf(assignment_.id), 1, {}, true, shop_.disk_room,
-      shop_.memory_max};
-  auto reduced = RunReduce(code_, *std::move(sources), assignment_.skip, output);
+  auto reduced = RunReduce(code_, *std::move(sources), assignment_.skip, MakeOutput(/*sync=*/true));
   if (!reduced.ok()) return reduced.status();
   TellOutput(reduced->info, reduced->counters,
              {{"kvd.reduce_records", source_rows_},

@@ -58,6 +58,7 @@ class AttemptRunner {
   absl::Status RunSample(AttemptResult* result);
   absl::Status RunReduceTask(AttemptResult* result);
   absl::Status RunQueryTask(AttemptResult* result);  // attempt_query.cc
+  TaskOutput MakeOutput(bool sync) const;
 
   // The rows of the slice but those to be skipped; goes on where it was when the cluster could not
   // answer for a while.

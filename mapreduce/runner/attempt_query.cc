@@ -27,7 +27,6 @@ bool ListsStage(const std::vector<uint32_t>& stages, uint32_t stage) {
 absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
   const Graph& graph = assignment_.spec->graph;
   const TaskId& task = assignment_.id.task;
-  const JobLimits& limits = assignment_.limits;
   std::optional<uint32_t> number = StageOfTask(graph, task);
   if (!number) return absl::InvalidArgumentError("the query has no " + ToString(task));
   const Stage& stage = graph.stages[*number];
@@ -46,16 +45,10 @@ absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
     return OpenSources(SourcesInStage(assignment_, source), broadcast ? 0 : options.task);
   };
   options.pause = [this] { return AddProgress(0); };
-  options.output.directory = directory_;
-  options.output.path = shop_.files->PathOf(assignment_.id);
+  bool is_last = *number + 1 == graph.stages.size();
+  options.output = OutputOptionsOf(code_, MakeOutput(/*sync=*/is_last));
   options.output.partitions = assignment_.partitions;
-  options.output.memory_bytes = std::min(limits.memory_bytes, shop_.memory_max);
-  options.output.spill_bytes = limits.spill_bytes;
-  options.output.output_bytes = limits.output_bytes;
-  options.output.sync = *number + 1 == graph.stages.size();
-  options.output.cancelled = &cancellation_->flag();
-  options.output.disk_room = shop_.disk_room;
-  options.bad_records = limits.bad_records;
+  options.bad_records = assignment_.limits.bad_records;
 
   auto done = sql::RunTask(graph.program, options);
   if (!done.ok()) return done.status();

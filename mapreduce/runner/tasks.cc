@@ -51,20 +51,23 @@ class GuardedReduce final : public mapreduce::ReduceFunction {
 
 }  // namespace
 
+mapreduce::MapOutputOptions OutputOptionsOf(const JobCode& code, const TaskOutput& output) {
+  return {.directory = output.directory,
+          .path = output.path,
+          .memory_bytes = std::min(code.limits().memory_bytes, output.memory_max),
+          .spill_bytes = code.limits().spill_bytes,
+          .output_bytes = code.limits().output_bytes,
+          .sync = output.sync,
+          .cancelled = code.place().cancelled,
+          .disk_room = output.disk_room};
+}
+
 absl::StatusOr<std::unique_ptr<MapTask>> MapTask::Create(const JobCode* code,
                                                          const TaskOutput& output) {
   std::unique_ptr<MapTask> task(new MapTask(code));
-  mapreduce::MapOutputOptions options;
-  options.directory = output.directory;
-  options.path = output.path;
+  mapreduce::MapOutputOptions options = OutputOptionsOf(*code, output);
   options.partitions = output.partitions;
   options.aggregator = code->aggregator();
-  options.memory_bytes = std::min(code->limits().memory_bytes, output.memory_max);
-  options.spill_bytes = code->limits().spill_bytes;
-  options.output_bytes = code->limits().output_bytes;
-  options.sync = output.sync;
-  options.cancelled = code->place().cancelled;
-  options.disk_room = output.disk_room;
   if (output.partitions > 1) {
     auto partitioner = code->Partitioner(output.splitters);
     if (!partitioner.ok()) return partitioner.status();
@@ -113,18 +116,11 @@ absl::StatusOr<mapreduce::ReduceTaskResult> RunReduce(
   auto reduce = code.Reduce();
   if (!reduce.ok()) return reduce.status();
   mapreduce::ReduceTaskOptions options;
-  options.directory = output.directory;
-  options.path = output.path;
+  options.output = OutputOptionsOf(code, output);
   options.aggregator = code.aggregator();
   std::optional<GuardedReduce> guarded;
   if (*reduce != nullptr) options.reduce = &guarded.emplace(code, reduce->get(), skip);
   options.reduce_keeps_order = code.reduce_keeps_order();
-  options.memory_bytes = std::min(code.limits().memory_bytes, output.memory_max);
-  options.spill_bytes = code.limits().spill_bytes;
-  options.output_bytes = code.limits().output_bytes;
-  options.sync = output.sync;
-  options.cancelled = code.place().cancelled;
-  options.disk_room = output.disk_room;
   return mapreduce::RunReduceTask(std::move(sources), options);
 }
 

@@ -31,6 +31,9 @@ struct TaskOutput {
   uint64_t memory_max = UINT64_MAX;
 };
 
+// The options of a task's file, with one partition and without the job's functions.
+mapreduce::MapOutputOptions OutputOptionsOf(const JobCode& code, const TaskOutput& output);
+
 // From records to a shuffle file. Used by one thread.
 class MapTask {
  public:

@@ -118,21 +118,20 @@ class LocalRun {
           LocalPartition(MapPath(i), static_cast<uint32_t>(partition), maps_[i].block_bytes_max));
     }
     ReduceTaskOptions options;
-    options.directory = job_.directory;
-    options.path = absl::StrCat(job_.directory, "/reduce-", partition);
+    options.output.directory = job_.directory;
+    options.output.path = absl::StrCat(job_.directory, "/reduce-", partition);
     options.aggregator = job_.aggregator;
     std::unique_ptr<ReduceFunction> reduce;
     if (job_.reduce) reduce = job_.reduce();
     options.reduce = reduce.get();
     options.reduce_keeps_order = job_.reduce_keeps_order;
-    options.memory_bytes = job_.memory_bytes;
-    options.spill_bytes = job_.spill_bytes;
-    options.output_bytes = job_.output_bytes;
-    options.sync = false;
+    options.output.memory_bytes = job_.memory_bytes;
+    options.output.spill_bytes = job_.spill_bytes;
+    options.output.output_bytes = job_.output_bytes;
     auto reduced = RunReduceTask(std::move(sources), options);
     if (!reduced.ok()) return reduced.status();
     std::lock_guard lock(mutex_);
-    result_.paths[partition] = options.path;
+    result_.paths[partition] = options.output.path;
     AddCounters(reduced->counters, &result_.counters);
     result_.outputs[partition] = *std::move(reduced);
     return absl::OkStatus();

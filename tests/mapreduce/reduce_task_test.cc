@@ -49,9 +49,8 @@ class JoinValues final : public ReduceFunction {
 class ReduceTaskTest : public ::testing::Test {
  protected:
   ReduceTaskTest() {
-    options_.directory = scratch_.path();
-    options_.path = scratch_.path() + "/out";
-    options_.sync = false;
+    options_.output.directory = scratch_.path();
+    options_.output.path = scratch_.path() + "/out";
   }
 
   // The output of map task `number`.
@@ -71,7 +70,7 @@ class ReduceTaskTest : public ::testing::Test {
     for (const auto& [path, bytes] : maps_) sources.push_back(LocalPartition(path, 0, bytes));
     return RunReduceTask(std::move(sources), options_);
   }
-  Pairs Output() { return *ReadPairs(options_.path); }
+  Pairs Output() { return *ReadPairs(options_.output.path); }
   size_t Files() const {
     return static_cast<size_t>(
         std::distance(std::filesystem::directory_iterator(scratch_.path()), {}));
@@ -130,7 +129,7 @@ TEST_F(ReduceTaskTest, ManySourcesAreMergedInStepsToTheSameBytes) {
   ASSERT_TRUE(whole.ok()) << whole.status();
   EXPECT_EQ(Output(), expected);
   // Two at a time.
-  options_.memory_bytes = 0;
+  options_.output.memory_bytes = 0;
   auto stepwise = Reduce();
   ASSERT_TRUE(stepwise.ok()) << stepwise.status();
   EXPECT_EQ(stepwise->info.hash, whole->info.hash);
@@ -153,11 +152,11 @@ TEST_F(ReduceTaskTest, RunsThatWereReadGiveTheirPlaceBack) {
     MapTask(task, pairs);
   }
   // Two at a time: six steps.
-  options_.memory_bytes = 0;
-  options_.spill_bytes = 3 * bytes;
+  options_.output.memory_bytes = 0;
+  options_.output.spill_bytes = 3 * bytes;
   auto result = Reduce();
   EXPECT_TRUE(result.ok()) << result.status();
-  options_.spill_bytes = bytes;
+  options_.output.spill_bytes = bytes;
   EXPECT_EQ(Reduce().status().code(), absl::StatusCode::kResourceExhausted);
 }
 
@@ -173,7 +172,7 @@ TEST_F(ReduceTaskTest, AggregatesOfManySources) {
     MapTask(task, pairs);
   }
   for (uint64_t memory : {64 << 20, 0}) {
-    options_.memory_bytes = memory;
+    options_.output.memory_bytes = memory;
     ASSERT_TRUE(Reduce().ok());
     Pairs output = Output();
     ASSERT_EQ(output.size(), expected.size());
@@ -202,7 +201,7 @@ TEST_F(ReduceTaskTest, OtherKeysAreSortedOnceMore) {
   EXPECT_TRUE(std::is_sorted(output.begin(), output.end()));
   EXPECT_EQ(output[0].first, "0");
   EXPECT_EQ(output[1].first, "00001");
-  options_.memory_bytes = 2 * kTaskMemoryMin;
+  options_.output.memory_bytes = 2 * kTaskMemoryMin;
   EXPECT_EQ(Reduce()->info.hash, whole->info.hash);
   // Without saying so it is an error that names the keys.
   options_.reduce_keeps_order = true;
@@ -217,16 +216,16 @@ TEST_F(ReduceTaskTest, LimitsAreNamedAndNothingIsLeft) {
   for (int i = 0; i < 1'000; ++i) pairs.emplace_back(absl::StrCat(i), std::string(500, 'v'));
   for (int task = 0; task < 3; ++task) MapTask(task, pairs);
   size_t files = Files();
-  options_.output_bytes = 5'000;
+  options_.output.output_bytes = 5'000;
   auto result = Reduce();
   EXPECT_EQ(result.status().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_THAT(std::string(result.status().message()), HasSubstr("output_bytes is 5000 B"));
-  options_.output_bytes = 1 << 30;
-  options_.spill_bytes = 100;
+  options_.output.output_bytes = 1 << 30;
+  options_.output.spill_bytes = 100;
   result = Reduce();
   EXPECT_THAT(std::string(result.status().message()), HasSubstr("spill_bytes is 100 B"));
   std::atomic<bool> cancelled{true};
-  options_.cancelled = &cancelled;
+  options_.output.cancelled = &cancelled;
   EXPECT_EQ(Reduce().status().code(), absl::StatusCode::kCancelled);
   EXPECT_EQ(Files(), files);
 }
