@@ -23,8 +23,8 @@ HiddenPurge::Page HiddenPurge::FindPage(const storage::View& view, GroupId group
   std::tie(options.lower, options.upper) = storage::VersionBounds(group, KeyRange());
   if (!from.empty()) options.lower = from;
   Page page;
-  auto it = view.NewIterator(options);
-  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+  auto it = view.SeekFirst(options);
+  for (; it->Valid(); it->Next()) {
     if (page.keys.size() == keys_max || examined_left-- == 0) {
       page.next = it->key();
       break;

@@ -52,11 +52,7 @@ absl::StatusOr<std::string> ShardSizes::FindMiddle(const ShardDescriptor& shard)
   if (key) *key = std::min(*key, OwnKeysStart());
   if (!key || *key <= shard.range.start || !shard.range.Contains(*key)) return std::string();
   // If it is the first one, nothing would be on its left.
-  storage::IterateOptions options;
-  options.lower = begin;
-  options.upper = *middle;
-  auto it = replica_.engine->NewIterator(options);
-  it->Seek(begin);
+  auto it = replica_.engine->SeekFirst({.lower = begin, .upper = *middle});
   if (!it->status().ok()) return it->status();
   bool first = !it->Valid() || storage::UserKeyOf(it->key()) == key;
   return first ? std::string() : std::string(*key);

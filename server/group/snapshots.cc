@@ -163,8 +163,7 @@ absl::Status Snapshots::Wipe(ReplicaId replica) {
   auto [begin, end] = storage::GroupBounds(replica_.group);
   auto batch = replica_.engine->NewBatch();
   // Under a needless range tombstone, a snapshot could not be ingested without a compaction.
-  auto stored = replica_.engine->base().NewIterator({.lower = begin, .upper = end});
-  stored->Seek(begin);
+  auto stored = replica_.engine->base().SeekFirst({.lower = begin, .upper = end});
   if (stored->Valid() || !stored->status().ok()) batch->DeleteRange(begin, end);
   imports_->Clear();
   replica_.Reset(GroupMeta());

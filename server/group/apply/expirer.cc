@@ -114,9 +114,8 @@ absl::Status Expirer::TakeDue() {
   std::string end = DueName(millis - std::min(millis, DelayMillis(*meta_, timestamp_)) + 1, "");
   std::string from = DueFrom(*meta_);
   if (from >= end) return absl::OkStatus();
-  storage::IterateOptions options = Bounds(group_, from, end);
-  auto it = view_->NewIterator(options);
-  for (it->Seek(options.lower); it->Valid() && !full(); it->Next()) {
+  auto it = view_->SeekFirst(Bounds(group_, from, end));
+  for (; it->Valid() && !full(); it->Next()) {
     batch_->Delete(it->key());
     absl::Status taken = Take(DueKeyOf(NameOf(it->key())));
     if (!taken.ok()) return taken;
@@ -190,9 +189,8 @@ absl::Status Expirer::Take(std::string_view key) {
 absl::StatusOr<std::optional<uint64_t>> Expirer::NextDue(const storage::View& view, GroupId group,
                                                          const GroupMeta& meta) {
   if (meta.parked) {
-    storage::IterateOptions options = ParkedBounds(group);
-    auto it = view.NewIterator(options);
-    for (it->Seek(options.lower); it->Valid();) {
+    auto it = view.SeekFirst(ParkedBounds(group));
+    while (it->Valid()) {
       ShardId id = ParkedShardOf(NameOf(it->key()));
       const ShardDescriptor* shard = meta.shards.Find(id);
       if (shard == nullptr || !IsBlocked(meta, *shard)) return std::optional<uint64_t>(0);
@@ -201,9 +199,7 @@ absl::StatusOr<std::optional<uint64_t>> Expirer::NextDue(const storage::View& vi
     if (!it->status().ok()) return it->status();
   }
   std::string from = DueFrom(meta);
-  storage::IterateOptions options = Bounds(group, from, PrefixEnd(from.substr(0, 1)));
-  auto it = view.NewIterator(options);
-  it->Seek(options.lower);
+  auto it = view.SeekFirst(Bounds(group, from, PrefixEnd(from.substr(0, 1))));
   if (it->Valid()) return std::optional<uint64_t>(DueEndOf(NameOf(it->key())));
   if (!it->status().ok()) return it->status();
   return std::optional<uint64_t>();

@@ -15,13 +15,11 @@ absl::StatusOr<std::optional<std::string>> ScanChanges(const storage::View& view
   // Visiting a version takes time even if it is small.
   constexpr uint64_t kVersionBytes = 256;
   if (range.Empty()) return std::nullopt;
-  storage::IterateOptions options;
-  std::tie(options.lower, options.upper) = storage::VersionBounds(group, range);
-  options.fill_cache = false;
-  options.above = since;
-  auto it = view.NewIterator(options);
+  auto [begin, end] = storage::VersionBounds(group, range);
+  auto it = view.SeekFirst(
+      {.lower = std::move(begin), .upper = std::move(end), .fill_cache = false, .above = since});
   uint64_t bytes = 0;
-  for (it->Seek(options.lower); it->Valid();) {
+  while (it->Valid()) {
     const std::string prefix(storage::PrefixOf(it->key()));
     auto key = storage::UserKeyOf(it->key());
     if (!key) return CorruptionError("a stored version is malformed", prefix);

@@ -108,11 +108,10 @@ absl::Status KeyspaceReader::ScanLease(int64_t lease,
                                        absl::FunctionRef<bool(std::string_view)> visit) const {
   if (keyspace_->unlinked)
     return Unavailable("the keys of leases are unknown until shortly after a standby's promotion");
-  storage::IterateOptions options;
-  options.lower = LeaseLinkKey(group_, lease, "");
+  storage::IterateOptions options{.lower = LeaseLinkKey(group_, lease, "")};
   options.upper = PrefixEnd(options.lower);
-  auto it = view_->NewIterator(options);
-  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+  auto it = view_->SeekFirst(options);
+  for (; it->Valid(); it->Next()) {
     if (!visit(it->key().substr(options.lower.size()))) break;
   }
   return it->status();

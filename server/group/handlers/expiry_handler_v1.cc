@@ -35,11 +35,8 @@ Timestamp ExpiryHandler::NextExpiry() {
 }
 
 Timestamp ExpiryHandler::FirstExpiry() {
-  storage::IterateOptions options;
-  options.lower = ExpiryKey(replica_.group, Timestamp());
-  options.upper = ExpiryKey(replica_.group, kTimestampMax);
-  auto it = replica_.engine->NewIterator(options);
-  it->Seek(options.lower);
+  auto it = replica_.engine->SeekFirst({.lower = ExpiryKey(replica_.group, Timestamp()),
+                                        .upper = ExpiryKey(replica_.group, kTimestampMax)});
   if (it->Valid()) return ExpiryOf(it->key());
   if (!it->status().ok()) replica_.Unread(it->status());
   return Timestamp();

@@ -111,12 +111,9 @@ void BoundResolve(const ReplicaState& replica, OutputStep* step) {
   // A merged output replaces nothing, so no existing version is examined.
   if (record == nullptr || !record->at || record->merge) return;
   std::string start = std::max(record->range.start, record->resolved);
-  storage::IterateOptions options;
-  std::tie(options.lower, options.upper) =
-      storage::VersionBounds(replica.group, {start, record->range.end});
-  options.fill_cache = false;
-  auto it = replica.engine->NewIterator(options);
-  it->Seek(options.lower);
+  auto [begin, end] = storage::VersionBounds(replica.group, {start, record->range.end});
+  auto it = replica.engine->SeekFirst(
+      {.lower = std::move(begin), .upper = std::move(end), .fill_cache = false});
   // Values are read with their keys.
   size_t bytes = 0;
   for (uint32_t looked = 0; looked < replica.options.resolved_keys_max && it->Valid(); ++looked) {

@@ -18,12 +18,9 @@ bool OverdueSpan::Extend(ReplicaState& replica, const std::string& end) {
   constexpr int kHintsAtOnceMax = 5'000;
   next_ = std::max({next_, replica.meta.due_from, DueName(0, "")});
   if (next_ >= end) return true;
-  storage::IterateOptions options;
-  options.lower = storage::MetaKey(replica.group, next_);
-  options.upper = storage::MetaKey(replica.group, end);
-  options.fill_cache = false;
-  auto it = replica.engine->NewIterator(options);
-  it->Seek(options.lower);
+  auto it = replica.engine->SeekFirst({.lower = storage::MetaKey(replica.group, next_),
+                                       .upper = storage::MetaKey(replica.group, end),
+                                       .fill_cache = false});
   for (int examined = 0; it->Valid() && examined < kHintsAtOnceMax; it->Next(), ++examined) {
     std::string_view key = DueKeyOf(it->key().substr(storage::kSpacePrefixBytes));
     if (!span_) span_ = {std::string(key), std::string(key) + '\0'};

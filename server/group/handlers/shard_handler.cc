@@ -29,8 +29,7 @@ absl::StatusOr<bool> ShardHandler::IsEmpty(const KeyRange& range) const {
   auto [begin, end] = storage::VersionBounds(replica_.group, range);
   // The seek would have to skip all deleted versions.
   if (begin >= end || replica_.engine->base().ApproximateBytes(begin, end) > 1 << 20) return false;
-  auto it = replica_.engine->base().NewIterator({.lower = begin, .upper = end});
-  it->Seek(begin);
+  auto it = replica_.engine->base().SeekFirst({.lower = begin, .upper = end});
   if (!it->status().ok()) return it->status();
   return !it->Valid();
 }

@@ -94,11 +94,9 @@ void StateHasher::Add(std::string_view engine_key, std::string_view value) {
 absl::StatusOr<StateTotals> HashState(const storage::View& view, GroupId group,
                                       Timestamp safe_point, Timestamp clock) {
   StateHasher hasher(group, safe_point, clock);
-  storage::IterateOptions options;
-  std::tie(options.lower, options.upper) = storage::GroupBounds(group);
-  options.fill_cache = false;
-  auto it = view.NewIterator(options);
-  for (it->Seek(options.lower); it->Valid(); it->Next()) hasher.Add(it->key(), it->value());
+  auto [begin, end] = storage::GroupBounds(group);
+  auto it = view.SeekFirst({.lower = begin, .upper = end, .fill_cache = false});
+  for (; it->Valid(); it->Next()) hasher.Add(it->key(), it->value());
   if (!it->status().ok()) return it->status();
   return hasher.totals();
 }

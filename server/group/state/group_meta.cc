@@ -117,11 +117,9 @@ std::string OutputRecordKey(GroupId group, char kind, const OutputOwner& owner) 
 
 // The records of one kind, of all shards or outputs.
 absl::Status LoadAll(const storage::View& view, GroupId group, char kind, GroupMeta* meta) {
-  storage::IterateOptions options;
-  options.lower = MetaKey(group, std::string(1, kind));
-  options.upper = MetaKey(group, std::string(1, static_cast<char>(kind + 1)));
-  auto it = view.NewIterator(options);
-  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+  auto it = view.SeekFirst({.lower = MetaKey(group, std::string(1, kind)),
+                            .upper = MetaKey(group, std::string(1, static_cast<char>(kind + 1)))});
+  for (; it->Valid(); it->Next()) {
     absl::Status taken = meta->Take(it->key().substr(storage::kSpacePrefixBytes), it->value());
     if (!taken.ok()) return taken;
   }

@@ -37,8 +37,7 @@ bool EffectScan::Step() {
 void EffectScan::ReadBlock() {
   if (blocks_ == nullptr) {
     auto [begin, end] = storage::BlockBounds(sources_.group, parts_.back().token);
-    blocks_ = sources_.stored->NewIterator({.lower = begin, .upper = end, .fill_cache = false});
-    blocks_->Seek(begin);
+    blocks_ = sources_.stored->SeekFirst({.lower = begin, .upper = end, .fill_cache = false});
   }
   if (!blocks_->Valid()) {
     status_ = blocks_->status();

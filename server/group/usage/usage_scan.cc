@@ -13,8 +13,7 @@ bool UsageScan::Step() {
   constexpr uint64_t kStepBytes = 256 << 10;
   if (iterator_ == nullptr) {
     auto [begin, end] = storage::VersionBounds(group_, range_);
-    iterator_ = view_->NewIterator({.lower = begin, .upper = end, .fill_cache = false});
-    iterator_->Seek(begin);
+    iterator_ = view_->SeekFirst({.lower = begin, .upper = end, .fill_cache = false});
   }
   for (uint64_t until = read_bytes_ + kStepBytes; iterator_->Valid(); iterator_->Next()) {
     if (read_bytes_ >= until) return true;

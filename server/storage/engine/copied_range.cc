@@ -49,11 +49,8 @@ absl::StatusOr<std::unique_ptr<CopiedRange>> CopiedRange::Copy(const View& view,
                                                                std::string_view begin,
                                                                std::string_view end) {
   auto copy = std::make_unique<CopiedRange>();
-  IterateOptions options;
-  options.lower = begin;
-  options.upper = end;
-  auto it = view.NewIterator(options);
-  for (it->Seek(begin); it->Valid(); it->Next()) copy->pairs_.emplace_back(it->key(), it->value());
+  auto it = view.SeekFirst({.lower = std::string(begin), .upper = std::string(end)});
+  for (; it->Valid(); it->Next()) copy->pairs_.emplace_back(it->key(), it->value());
   if (!it->status().ok()) return it->status();
   return copy;
 }

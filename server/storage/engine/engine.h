@@ -66,6 +66,13 @@ class View {
   virtual ~View() = default;
   virtual std::unique_ptr<Iterator> NewIterator(const IterateOptions& options) const = 0;
   virtual absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const = 0;
+
+  // Returns a new iterator that is positioned at the first pair within the bounds.
+  std::unique_ptr<Iterator> SeekFirst(const IterateOptions& options) const {
+    std::unique_ptr<Iterator> it = NewIterator(options);
+    it->Seek(options.lower);
+    return it;
+  }
 };
 
 // Sorted pairs on their way into the engine, to replace all there is in a range: beside it until

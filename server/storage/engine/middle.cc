@@ -53,12 +53,7 @@ absl::StatusOr<std::string> MiddleKey(const Engine& engine, const std::string& l
 
 absl::StatusOr<std::string> KeyBehind(const Engine& engine, const std::string& lower,
                                       const std::string& upper, uint64_t bytes) {
-  IterateOptions options;
-  options.lower = lower;
-  options.upper = upper;
-  options.fill_cache = false;
-  auto it = engine.NewIterator(options);
-  it->Seek(lower);
+  auto it = engine.SeekFirst({.lower = lower, .upper = upper, .fill_cache = false});
   if (!it->Valid()) return it->status().ok() ? absl::StatusOr<std::string>("") : it->status();
   std::string first(it->key());
   it->SeekForPrev(upper);

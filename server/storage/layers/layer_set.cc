@@ -59,12 +59,10 @@ bool LayerSet::HasOlderRows(const Layer& layer) const {
 }
 
 absl::StatusOr<std::vector<Layer>> LayerSet::Load(const View& view, GroupId group) {
-  IterateOptions options;
-  options.lower = LayerPinKey(group) + '\0';
-  options.upper = PrefixEnd(LayerPinKey(group));
   std::vector<Layer> layers;
-  auto it = view.NewIterator(options);
-  for (it->Seek(options.lower); it->Valid(); it->Next()) {
+  auto it =
+      view.SeekFirst({.lower = LayerPinKey(group) + '\0', .upper = PrefixEnd(LayerPinKey(group))});
+  for (; it->Valid(); it->Next()) {
     std::optional<Layer> layer = DecodeLayer(it->key(), it->value());
     if (!layer) return absl::DataLossError("the record of a layer is malformed");
     layers.push_back(*std::move(layer));

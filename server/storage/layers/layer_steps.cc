@@ -24,8 +24,7 @@ class StepScan {
       : range_(range), limits_(limits) {
     IterateOptions options{.fill_cache = false, .above = above};
     std::tie(options.lower, options.upper) = VersionBounds(engine.group(), range);
-    it_ = engine.base().NewIterator(options);
-    it_->Seek(options.lower);
+    it_ = engine.base().SeekFirst(options);
   }
 
   const Iterator* operator->() const { return it_.get(); }

@@ -12,12 +12,8 @@ namespace {
 
 // The compression ratio of the first block at or after `position`.
 double BlockExpansionAt(const Engine& engine, const std::string& position) {
-  IterateOptions options;
-  options.lower = position;
-  std::string upper = PrefixEnd(position.substr(0, kSpacePrefixBytes));
-  options.upper = upper;
-  auto it = engine.NewIterator(options);
-  it->Seek(position);
+  auto it = engine.SeekFirst(
+      {.lower = position, .upper = PrefixEnd(position.substr(0, kSpacePrefixBytes))});
   if (!it->Valid()) return 1;
   auto block = CheckBlock(std::string(it->value()));
   return block.ok() ? static_cast<double>(block->bytes) / static_cast<double>(block->block.size())

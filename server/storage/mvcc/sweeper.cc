@@ -67,14 +67,10 @@ absl::StatusOr<uint64_t> Sweeper::Step(Timestamp safe_point, uint64_t keys_max) 
     pass_safe_point_ = safe_point;
     cursor_ = VersionBounds(group_, KeyRange()).first;
   }
-  IterateOptions options;
-  options.lower = cursor_;
-  options.upper = VersionBounds(group_, KeyRange()).second;
-  options.fill_cache = false;
-  auto it = engine_->NewIterator(options);
+  auto it = engine_->SeekFirst(
+      {.lower = cursor_, .upper = VersionBounds(group_, KeyRange()).second, .fill_cache = false});
   auto batch = engine_->NewBatch();
   uint64_t removed = 0;
-  it->Seek(cursor_);
   for (uint64_t keys = 0; it->Valid() && keys < keys_max && step_bytes_ < kStepBytesMax; ++keys) {
     step_bytes_ += it->value().size();
     std::string victim;

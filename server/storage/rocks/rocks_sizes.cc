@@ -76,12 +76,8 @@ uint64_t RocksEngine::ApproximateBytes(std::string_view begin, std::string_view 
 }
 
 uint64_t RocksEngine::RawBytes(std::string_view begin, std::string_view end) const {
-  IterateOptions options;
-  options.lower = begin;
-  options.upper = end;
-  options.fill_cache = false;
-  auto it = NewIterator(options);
-  it->Seek(begin);
+  auto it =
+      SeekFirst({.lower = std::string(begin), .upper = std::string(end), .fill_cache = false});
   if (!it->Valid()) return 0;
   rocksdb::Range range(S(begin), S(end));
   double expansion = ExpansionAt(db_.get(), S(it->key()));
