@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "proto/foundation/encoding/codec.h"
+#include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {
 namespace {
@@ -73,18 +74,10 @@ class BlobNoteCollector : public rocksdb::TablePropertiesCollector {
   uint64_t total_bytes_ = 0;
 };
 
-class BlobNoteFactory : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  const char* Name() const override { return kBlobNoteName; }
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context /*context*/) override {
-    return new BlobNoteCollector();
-  }
-};
-
 }  // namespace
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewBlobNotes() {
-  return std::make_shared<BlobNoteFactory>();
+  return std::make_shared<CollectorFactory<BlobNoteCollector>>();
 }
 
 uint64_t BlobBytesIn(const rocksdb::TableProperties& file, std::string_view begin,

@@ -7,6 +7,7 @@
 
 #include "proto/foundation/encoding/codec.h"
 #include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {
 namespace {
@@ -53,18 +54,10 @@ class Collector : public rocksdb::TablePropertiesCollector {
   std::map<GroupId, Timestamp> first_of_;
 };
 
-class Factory : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  const char* Name() const override { return kName; }
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context /*context*/) override {
-    return new Collector();
-  }
-};
-
 }  // namespace
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewGarbageNotes() {
-  return std::make_shared<Factory>();
+  return std::make_shared<CollectorFactory<Collector>>();
 }
 
 bool HoldsGarbage(const rocksdb::TableProperties& file,

@@ -5,6 +5,7 @@
 
 #include "proto/foundation/encoding/codec.h"
 #include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/rocks/rocks_adapters.h"
 
 namespace kvd::storage {
 namespace {
@@ -35,18 +36,10 @@ class NewestCollector : public rocksdb::TablePropertiesCollector {
   Timestamp newest_;
 };
 
-class NewestFactory : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  const char* Name() const override { return kNewestName; }
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context /*context*/) override {
-    return new NewestCollector();
-  }
-};
-
 }  // namespace
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewNewestNotes() {
-  return std::make_shared<NewestFactory>();
+  return std::make_shared<CollectorFactory<NewestCollector>>();
 }
 
 bool MayHoldVersionAbove(const rocksdb::TableProperties& file, Timestamp timestamp) {

@@ -5,6 +5,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
+#include <rocksdb/table_properties.h>
 #include <rocksdb/write_batch.h>
 
 #include <cerrno>
@@ -90,6 +91,16 @@ class RocksBatch : public WriteBatch {
     if (!MayHoldVersions(first, last)) return;
     if (deleted_versions) return deleted_versions->Add(first, last);
     deleted_versions = {std::string(first), std::string(last)};
+  }
+};
+
+// Creates a collector of table properties for each new SST file, and has the collector's name.
+template <class Collector>
+class CollectorFactory : public rocksdb::TablePropertiesCollectorFactory {
+ public:
+  const char* Name() const override { return Collector().Name(); }
+  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context /*context*/) override {
+    return new Collector();
   }
 };
 
