@@ -6,13 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstring>
 
-#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::raft {
 namespace {
@@ -36,11 +35,10 @@ std::string_view Payload(const char* cell, size_t cell_bytes) {
 
 absl::StatusOr<std::unique_ptr<SideFile>> SideFile::Open(const std::string& path) {
   int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (fd < 0) return absl::UnavailableError(absl::StrCat(path, ": ", std::strerror(errno)));
+  if (fd < 0) return FileError(path);
   std::unique_ptr<SideFile> file(new SideFile(fd, path));
   struct stat status = {};
-  if (fstat(fd, &status) != 0)
-    return absl::UnavailableError(absl::StrCat(path, ": ", std::strerror(errno)));
+  if (fstat(fd, &status) != 0) return FileError(path);
   auto bytes = static_cast<size_t>(status.st_size);
   size_t groups =
       bytes <= kGroupsAt ? 0 : (bytes - kGroupsAt + 2 * kGroupBytes - 1) / (2 * kGroupBytes);
@@ -65,7 +63,7 @@ absl::Status SideFile::MapCells(size_t groups) {
   }
   cells_ = memory == MAP_FAILED ? nullptr : static_cast<char*>(memory);
   if (cells_ != nullptr) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat(path_, ": ", std::strerror(errno)));
+  return FileError(path_);
 }
 
 char* SideFile::GroupCell(size_t slot, int which) const {
@@ -141,8 +139,7 @@ absl::Status SideFile::Sync() {
   std::string parent = path_.substr(0, path_.rfind('/'));
   int directory = open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   bool synced = directory >= 0 && fsync(fd_) == 0 && fsync(directory) == 0;
-  absl::Status status = absl::OkStatus();
-  if (!synced) status = absl::UnavailableError(absl::StrCat(path_, ": ", std::strerror(errno)));
+  absl::Status status = synced ? absl::OkStatus() : FileError(path_);
   if (directory >= 0) close(directory);
   return status;
 }

@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -15,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/files.h"
 #include "proto/foundation/encryption/file_cipher.h"
+#include "proto/foundation/runtime/durable_file.h"
 #include "raft/rocks/log_records.h"
 
 namespace kvd::raft {
@@ -41,15 +40,11 @@ std::vector<std::filesystem::path> LogsOf(const std::string& directory) {
   return paths;
 }
 
-absl::Status Failed(const std::filesystem::path& path) {
-  return absl::UnavailableError(absl::StrCat(path.string(), ": ", std::strerror(errno)));
-}
-
 absl::Status CutAndSync(const std::filesystem::path& path, uint64_t bytes) {
   int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC);
-  if (fd < 0) return Failed(path);
+  if (fd < 0) return FileError(path);
   bool done = ftruncate(fd, static_cast<off_t>(bytes)) == 0 && fdatasync(fd) == 0;
-  absl::Status status = done ? absl::OkStatus() : Failed(path);
+  absl::Status status = done ? absl::OkStatus() : FileError(path);
   close(fd);
   return status;
 }
@@ -100,7 +95,7 @@ absl::StatusOr<std::string> CutTornTail(const std::string& directory,
   for (const auto& path : logs) {
     std::ifstream in(path, std::ios::binary);
     std::string file = ReadAll(in);
-    if (in.bad()) return Failed(path);
+    if (in.bad()) return FileError(path);
     WalTail tail = EncryptsFiles() ? FindEncryptedTail(file) : FindWalTail(file);
     if (tail.garbage_bytes == 0) continue;
     bool newest = path == logs[0];
@@ -123,7 +118,7 @@ absl::StatusOr<std::string> CutTornTail(const std::string& directory,
       std::ofstream torn(directory + "/TORN", std::ios::binary | std::ios::trunc);
       torn << rest.substr(0, rest.find_last_not_of('\0') + 1);
       torn.close();
-      if (!torn) return Failed(directory + "/TORN");
+      if (!torn) return FileError(directory + "/TORN");
       size_t end = rest.find_last_not_of('\0') + 1;
       report = absl::StrCat(
           "truncated ", end, " bytes from ", path.string(), " after byte ", tail.whole_bytes,
