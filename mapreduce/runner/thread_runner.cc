@@ -19,6 +19,7 @@
 #include "mapreduce/runner/part.h"
 #include "mapreduce/runner/resources/crash_marks.h"
 #include "mapreduce/runner/resources/worker_memory.h"
+#include "proto/foundation/base/files.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 
@@ -40,11 +41,10 @@ uint64_t WallMillis() {
 absl::StatusOr<std::string> PrepareDirectory(const std::string& directory) {
   namespace fs = std::filesystem;
   std::error_code error;
-  // A for loop over a range would throw where the disk can't be read.
-  for (fs::directory_iterator it(directory, error), end; !error && it != end; it.increment(error)) {
-    std::string name = it->path().filename().string();
+  for (const fs::directory_entry& entry : ListDirectory(directory, error)) {
+    std::string name = entry.path().filename().string();
     std::error_code ignored;
-    if (name.rfind(kDryRunPrefix, 0) == 0) fs::remove_all(it->path(), ignored);
+    if (name.rfind(kDryRunPrefix, 0) == 0) fs::remove_all(entry.path(), ignored);
   }
   std::string guests = directory + "/guests";
   if (error || (mkdir(guests.c_str(), 0500) != 0 && errno != EEXIST)) {

@@ -11,12 +11,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/runner/resources/job_files.h"
+#include "proto/foundation/base/files.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
 namespace {
-
-namespace fs = std::filesystem;
 
 constexpr std::string_view kPrefix = "job-";
 constexpr std::string_view kSuffix = ".log";
@@ -67,10 +66,7 @@ JobLogs::JobLogs(std::string directory, LogOptions options, std::function<uint64
   mkdir(directory_.c_str(), 0700);
   MutexLock lock(&mutex_);
   std::error_code ignored;
-  // A for loop over a range would throw where the disk can't be read.
-  for (fs::directory_iterator it(directory_, ignored), end; !ignored && it != end;
-       it.increment(ignored)) {
-    const fs::directory_entry& entry = *it;
+  for (const std::filesystem::directory_entry& entry : ListDirectory(directory_, ignored)) {
     std::string name = entry.path().filename().string();
     uint64_t job = 0;
     bool known = name.size() > kPrefix.size() + kSuffix.size() && name.rfind(kPrefix, 0) == 0;
