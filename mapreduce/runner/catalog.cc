@@ -7,6 +7,7 @@
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guest_code.h"
 #include "mapreduce/worker/host/pipe_command.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
@@ -61,9 +62,7 @@ absl::Status CodeCatalog::CheckGuest(Role role, const Code& code) const {
 absl::Status CodeCatalog::Check(Role role, const Code& code) const {
   absl::Status status =
       code.kind == CodeKind::kBuiltin ? CheckBuiltin(role, code) : CheckGuest(role, code);
-  if (status.ok()) return status;
-  return absl::Status(status.code(),
-                      absl::StrCat(wire::NameOf(RoleOf(role)), ": ", status.message()));
+  return WithPrefix(status, wire::NameOf(RoleOf(role)), ": ");
 }
 
 }  // namespace kvd::jobs

@@ -7,9 +7,9 @@
 #include <span>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/tables/input_tables.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
@@ -70,8 +70,7 @@ absl::StatusOr<std::unique_ptr<mapreduce::MapFunction>> MakeTableMap(const JobSp
     if (added.ok()) continue;
     // The first instance of a join checks both sides: the error names the side's parameter.
     if (first_of_side && !SideOfKey(spec, table.start).empty()) return added;
-    return absl::Status(added.code(), absl::StrCat("rows from key ", Printable(table.start), ": ",
-                                                   added.message()));
+    return WithPrefix(added, "rows from key ", Printable(table.start), ": ");
   }
   return map;
 }
@@ -80,8 +79,7 @@ absl::Status TableFunctionCatalog::Check(Role role, const Code& code) const {
   if (spec_->tables.empty()) return functions_->Check(role, code);
   if (role == Role::kReduce) return functions_->Check(role, BindTables(*spec_).reduce);
   if (role != Role::kMap || code.IsScript()) return functions_->Check(role, code);
-  absl::Status status = MakeTableMap(*spec_).status();
-  return {status.code(), absl::StrCat("map: ", status.message())};
+  return WithPrefix(MakeTableMap(*spec_).status(), "map: ");
 }
 
 }  // namespace kvd::jobs

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
 
@@ -24,18 +25,11 @@ std::string AheadText(std::string_view field, Timestamp given, uint64_t physical
 // Carries the same details as any other value beyond its limit.
 absl::Status AheadError(std::string_view field, Timestamp given, Timestamp limit,
                         uint64_t physical_millis, uint64_t ahead_millis_max) {
-  absl::Status refused(
-      absl::StatusCode::kInvalidArgument,
-      absl::StrCat(
-          AheadText(field, given, physical_millis), "; the limit is ", TimeText(MillisOf(limit)),
-          ": ", ahead_millis_max,
-          " ms ahead (kvctl setting set client-ahead-max-ms), or the newest timestamp that "
-          "the cluster has issued. Check the clock of the client"));
-  LimitError(field, limit.value(), given.value(), "")
-      .ForEachPayload([&refused](absl::string_view type, const absl::Cord& payload) {
-        refused.SetPayload(type, payload);
-      });
-  return refused;
+  return WithMessage(
+      LimitError(field, limit.value(), given.value(), ""), AheadText(field, given, physical_millis),
+      "; the limit is ", TimeText(MillisOf(limit)), ": ", ahead_millis_max,
+      " ms ahead (kvctl setting set client-ahead-max-ms), or the newest timestamp that "
+      "the cluster has issued. Check the clock of the client");
 }
 
 }  // namespace
