@@ -40,9 +40,7 @@ void Lane::Carry(GroupId group, service::RequestItem item, service::ItemCallback
         };
         if (there->dispatcher_ != nullptr)
           return there->dispatcher_->Execute(std::move(item), std::move(answer));
-        service::ResponseItem out;
-        service::SetError(absl::UnavailableError("the store is stopping"), &out);
-        answer(std::move(out));
+        answer(service::ErrorItem(absl::UnavailableError("the store is stopping")));
       });
 }
 

@@ -1,6 +1,6 @@
 #include "server/request/protocol/request_options.h"
 
-#include "absl/strings/str_cat.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/items/reservation.h"
 #include "proto/types/error.h"
@@ -10,14 +10,8 @@ namespace {
 
 // The error has the details of a LimitError whose limit is 0.
 absl::Status NoEffect(std::string_view field, uint64_t value, std::string_view needs) {
-  absl::Status refused(
-      absl::StatusCode::kInvalidArgument,
-      absl::StrCat(ToAbsl(field), " is ", value, ", which has no effect ", ToAbsl(needs)));
-  LimitError(field, 0, value, "")
-      .ForEachPayload([&refused](absl::string_view type, const absl::Cord& payload) {
-        refused.SetPayload(type, payload);
-      });
-  return refused;
+  return WithMessage(LimitError(field, 0, value, ""), ToAbsl(field), " is ", value,
+                     ", which has no effect ", ToAbsl(needs));
 }
 
 absl::Status CheckReadOptions(const v1::ReadOptions& read) {
