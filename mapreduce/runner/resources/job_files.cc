@@ -1,6 +1,5 @@
 #include "mapreduce/runner/resources/job_files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/files/file.h"
+#include "proto/foundation/base/files.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::jobs {
@@ -25,14 +25,10 @@ absl::Status MakePrivateDirectory(const std::string& path) {
 }
 
 absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& path) {
-  DIR* directory = opendir(path.c_str());
-  if (directory == nullptr) return absl::ErrnoToStatus(errno, ToAbsl("open " + path));
+  std::error_code error;
   std::vector<std::string> names;
-  while (const dirent* entry = readdir(directory)) {
-    std::string_view name = entry->d_name;
-    if (name != "." && name != "..") names.emplace_back(name);
-  }
-  closedir(directory);
+  for (const auto& entry : ListDirectory(path, error)) names.push_back(entry.path().filename());
+  if (error) return absl::ErrnoToStatus(error.value(), ToAbsl("open " + path));
   return names;
 }
 
