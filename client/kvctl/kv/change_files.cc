@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "proto/foundation/base/files.h"
 #include "proto/foundation/runtime/durable_file.h"
 
 namespace kvd::kvctl {
@@ -80,7 +81,8 @@ absl::Status ChangeFiles::Load() {
     return absl::FailedPreconditionError(
         absl::StrCat(directory_, " has changes, but no ", kCheckpoint, ": use another directory"));
   }
-  std::string text((std::istreambuf_iterator<char>(in)), {});
+  const std::string text = ReadAll(in);
+  if (in.bad()) return FileError(absl::StrCat(directory_, "/", kCheckpoint));
   std::vector<std::string> lines = absl::StrSplit(text, '\n');
   bool whole = lines.size() == 5 && absl::SimpleAtoi(lines[0], &number_) &&
                absl::SimpleAtoi(lines[1], &length_) && absl::Base64Unescape(lines[2], &resume_);
