@@ -134,14 +134,15 @@ void Cluster::VerifyReplicas() {
   }
 }
 
-// False if it found damage that was done.
+// False if it found damage that was done, or if the command has failed.
 bool Cluster::VerifyOnce() {
   SimStore* leader = Leader();
   shard::Command command;
   command.kind = shard::CommandKind::kVerify;
   command.verification = scheduler_.random().Next() | 1;
   Index before = leader->core().log().last_index();
-  leader->group().Submit(command, [](const auto&) {});
+  auto failed = std::make_shared<bool>(false);
+  leader->group().Submit(command, [failed](const auto& result) { *failed = !result.ok(); });
   std::vector<raft::Member> members = leader->core().configuration().Members();
   std::map<StoreId, uint64_t> starts;
   for (const raft::Member& m : members) starts[m.store] = stores_.at(m.store)->starts();
@@ -169,8 +170,8 @@ bool Cluster::VerifyOnce() {
     return std::all_of(members.begin(), members.end(),
                        [&](const raft::Member& m) { return decayed(m) || verified(m); });
   };
-  // The command may be lost with a leader.
-  KVD_CHECK_MSG(Await(settled) || std::any_of(members.begin(), members.end(), decayed),
+  // The command may be lost with a leader, or refused by one that is handing over.
+  KVD_CHECK_MSG(Await(settled) || *failed || std::any_of(members.begin(), members.end(), decayed),
                 absl::StrCat("the replicas do not verify", Describe()));
   const shard::Verification* first = nullptr;
   bool whole = true;
