@@ -136,9 +136,12 @@ def roll_back_all_disks(world, key):
     world.kvctl("put", key, "lost")
     world.data.apply([("put", key, "lost")])
     backup(world, "")
+    # A store that has just started issues tokens without the name of the history. A named token
+    # begins with the byte 2, and the third line of a checkpoint is the token in base64.
     world.shell.run(f"rm -rf lost-feed; spawn lost-feed kvctl changes {key} --to lost-feed;"
                     f" await 'kvctl put {key} lost && grep -qs lost lost-feed/*.jsonl';"
-                    " await '[ -s lost-feed/CHECKPOINT ]'; finish lost-feed KILL", None)
+                    f" await 'kvctl put {key} lost && sed -n 3p lost-feed/CHECKPOINT |"
+                    " grep -q \"^A[g-v]\"'; finish lost-feed KILL", None)
     restart_all("rm -r store? && mv disks/* . && rmdir disks")
     require(world.shell.holds(f"timeout 60 kvctl changes {key} --to lost-feed 2>&1 |"
                               " grep -q 'add --resync'"), "a feed continues after a rollback")
