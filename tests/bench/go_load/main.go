@@ -1,5 +1,6 @@
 // Puts and gets with kvd's or etcd's Go client, for go.py. Both have their default settings and one
-// client object. Also pushes and takes the items of a queue. Prints one JSON object.
+// client object. Also pushes and takes the items of a queue, and runs the workloads of
+// applications.py. Prints one JSON object.
 package main
 
 import (
@@ -24,8 +25,8 @@ import (
 var (
 	addresses  = flag.String("connect", "", "HOST:PORT, comma-separated")
 	target     = flag.String("target", "kvd", "kvd or etcd")
-	workload   = flag.String("workload", "put", "load (each key once), put, get, push or take")
-	seconds    = flag.Float64("seconds", 3, "of put and get")
+	workload   = flag.String("workload", "put", "load (each key once), put, get, push, take, or one of applications.go")
+	seconds    = flag.Float64("seconds", 3, "of the workloads without a fixed size")
 	goroutines = flag.Int("goroutines", 256, "each has one call in flight")
 	keyCount   = flag.Int("keys", 10000, "drawn uniformly")
 	profile    = flag.String("profile", "", "a file for a CPU profile")
@@ -59,6 +60,12 @@ func main() {
 	if *profile != "" {
 		must(0, pprof.StartCPUProfile(must(os.Create(*profile))))
 		defer pprof.StopCPUProfile()
+	}
+	if _, ok := applicationWorkloads[*workload]; ok {
+		count, took := runApplication(context.Background())
+		must(0, json.NewEncoder(os.Stdout).Encode(map[string]float64{
+			"ops": float64(count), "ops_per_second": float64(count) / took.Seconds()}))
+		return
 	}
 	run := runCalls
 	if *workload == "push" || *workload == "take" {
