@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/types/error.h"
 
 namespace kvd::client {
 namespace {
@@ -60,6 +61,11 @@ class Store : public v1::Controller::Service {
                             v1::ListSettingsResponse* out) override {
     Answer(context);
     out->add_settings()->set_name(address_);
+    return grpc::Status::OK;
+  }
+  grpc::Status SetSetting(grpc::ServerContext* context, const v1::SetSettingRequest*,
+                          v1::SetSettingResponse*) override {
+    Answer(context);
     return grpc::Status::OK;
   }
   grpc::Status Begin(grpc::ServerContext* context, const v1::BeginRequest*,
@@ -119,8 +125,33 @@ TEST(ControllerClient, AnOperationIsBegunOnce) {
   EXPECT_EQ(begun->operation_id(), 7u);
   ControllerClient past_mute({mute.address(), store.address()}, milliseconds(2'000));
   begun = past_mute.Call(&Stub::Begin, v1::BeginRequest());
-  EXPECT_EQ(begun.status().code(), absl::StatusCode::kDeadlineExceeded) << begun.status();
+  EXPECT_EQ(ReasonOf(begun.status()), ErrorReason::kOutcomeUnknown) << begun.status();
   EXPECT_EQ(store.calls(), 1);
+}
+
+TEST(ControllerClient, OnlyAChangeThatWasSentHasAnUnknownOutcome) {
+  Store mute(/*answers=*/false);
+  ControllerClient client({mute.address()}, milliseconds(500));
+  const absl::Status sent = client.Call(&Stub::SetSetting, v1::SetSettingRequest()).status();
+  // On a stalled machine the deadline can pass before the request is sent.
+  if (mute.calls() > 0) {
+    EXPECT_EQ(ReasonOf(sent), ErrorReason::kOutcomeUnknown) << sent;
+  }
+  EXPECT_EQ(ReasonOf(Ask(client).status()), ErrorReason::kNone);
+  ControllerClient nowhere({"127.0.0.1:1"}, milliseconds(200));
+  EXPECT_TRUE(
+      absl::IsUnavailable(nowhere.Call(&Stub::SetSetting, v1::SetSettingRequest()).status()));
+}
+
+TEST(ControllerClient, ACallThatAStoppingStoreCancelsContinuesAtAnother) {
+  Store store(/*answers=*/true);
+  AnyStore stores({store.address(), store.address()}, milliseconds(30'000), nullptr);
+  int attempts = 0;
+  auto attempt = [&attempts](const auto&, AnyStore::Time) {
+    return ++attempts == 1 ? grpc::Status::CANCELLED : grpc::Status::OK;
+  };
+  EXPECT_TRUE(stores.Try(attempt, stores.Deadline()).ok());
+  EXPECT_EQ(attempts, 2);
 }
 
 TEST(ControllerClient, NobodyIsThere) {

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "proto/foundation/base/status_message.h"
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error.h"
@@ -31,6 +32,15 @@ AnyStore::~AnyStore() {
 
 absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& options) {
   if (process_.forked()) return process_.Check();
+  bool maybe_applied = false;
+  const absl::Status status = TryInTurn(attempt, end, options, &maybe_applied);
+  const bool definite = status.ok() || RuleFor(status).outcome == WriteOutcome::kFinal;
+  if (definite || !options.changes || !maybe_applied) return status;
+  return OutcomeUnknownError(FromAbsl(status.message()));
+}
+
+absl::Status AnyStore::TryInTurn(const Attempt& attempt, Time end, const CallOptions& options,
+                                 bool* maybe_applied) {
   constexpr std::chrono::milliseconds kPause(100);
   absl::Status last;
   bool any_responded = false;
@@ -46,10 +56,14 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
       auto channel = ChannelTo(address);
       const bool settled = AwaitConnection(channel, until);
       const bool connected = settled && channel->GetState(false) == GRPC_CHANNEL_READY;
-      absl::Status status = absl::UnavailableError("the store is unreachable");
+      grpc::Status result(grpc::StatusCode::UNAVAILABLE, "the store is unreachable");
       // A call on a failed channel returns the cause at once, which is the result without a wait.
-      if (connected || (settled && !options.awaits_stores))
-        status = FromGrpc(attempt(channel, until));
+      if (connected || (settled && !options.awaits_stores)) result = attempt(channel, until);
+      // Every error of a store has details. gRPC cancels the calls of a store that is stopping.
+      const bool lost = connected && !result.ok() && result.error_details().empty();
+      absl::Status status = lost && result.error_code() == grpc::StatusCode::CANCELLED
+                                ? absl::UnavailableError("the store has cancelled the call")
+                                : FromGrpc(result);
       if (!ShouldChangeStore(status)) {
         Keep(address, channel);
         if (ReasonOf(status) != ErrorReason::kRateLimited) return status;
@@ -58,6 +72,7 @@ absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& 
         break;
       }
       status = WithPrefix(status, address, ": ");
+      *maybe_applied |= lost || RuleFor(status).outcome == WriteOutcome::kUnknown;
       // A store that does not lead has done nothing.
       const bool leaderless = ReasonOf(status) == ErrorReason::kNotLeader;
       if (!options.repeatable && connected && !leaderless) return status;

@@ -29,6 +29,8 @@ struct CallOptions {
   // Otherwise the call ends once each store has failed, unless one of them lacks a leader. Each
   // store then gets the time of `takes`, even beyond the deadline.
   bool awaits_stores = true;
+  // Whether a failure after an attempt without a response is an unknown outcome.
+  bool changes = false;
 };
 
 class AnyStore {
@@ -83,6 +85,8 @@ class AnyStore {
   void Add(const std::vector<std::string>& addresses);
 
  private:
+  absl::Status TryInTurn(const Attempt& attempt, Time end, const CallOptions& options,
+                         bool* maybe_applied);
   // Waits until the channel is connected or has failed. Returns false if neither happens by
   // `until`, or if the store is frozen.
   bool AwaitConnection(const std::shared_ptr<grpc::Channel>& channel, Time until);

@@ -51,7 +51,9 @@ class ClusterClient {
   absl::StatusOr<Response> CallAt(const std::string& address, std::chrono::milliseconds timeout,
                                   Method<Request, Response> method, const Request& request) const;
   AnyStore Stores() const { return {addresses_, deadline_, security_}; }
-  CallOptions LongCall() const { return {.takes = deadline_, .awaits_stores = false}; }
+  CallOptions LongCall(bool changes) const {
+    return {.takes = deadline_, .awaits_stores = false, .changes = changes};
+  }
 
   // For a call to one store that may be down: at most three seconds.
   std::chrono::milliseconds ShortTimeout() const;

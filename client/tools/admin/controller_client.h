@@ -24,8 +24,13 @@ class ControllerClient {
                                                                              const Request&,
                                                                              Response*),
                                 const Request& request) {
-    return stores_.Call(method, request,
-                        {.repeatable = !std::is_same_v<Request, v1::BeginRequest>});
+    constexpr bool kBegins = std::is_same_v<Request, v1::BeginRequest>;
+    constexpr bool kChanges = kBegins || std::is_same_v<Request, v1::CancelRequest> ||
+                              std::is_same_v<Request, v1::ScatterRequest> ||
+                              std::is_same_v<Request, v1::SetSettingRequest> ||
+                              std::is_same_v<Request, v1::SetStoreLabelRequest> ||
+                              std::is_same_v<Request, v1::SetStoreStateRequest>;
+    return stores_.Call(method, request, {.repeatable = !kBegins, .changes = kChanges});
   }
 
  private:
