@@ -1,10 +1,12 @@
 // What kvctl prints and reads back: tables, command lines, records of exports.
+#include "client/kvctl/text/cluster/cluster_text.h"
 #include "client/kvctl/text/cluster/controller_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/transfer_record.h"
 #include "client/kvctl/text/words.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/types/error.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -18,6 +20,11 @@ TEST(KvctlText, ColumnsAreAlignedByWhatATerminalShows) {
   EXPECT_EQ(WidthOf("a\xff"), 2u);
   EXPECT_EQ(Table({{"KEY", "N"}, {"zoë", "1"}, {"日本", "2"}, {"bob", "3"}}),
             "KEY   N\n----  -\nzoë   1\n日本  2\nbob   3\n");
+}
+
+TEST(KvctlText, AStoreThatLimitsTheCallerIsNotDown) {
+  EXPECT_TRUE(IsRefusal(WithReason(BusyError("any text", 1), ErrorReason::kRateLimited)));
+  EXPECT_FALSE(IsRefusal(absl::UnavailableError("any text")));
 }
 
 TEST(KvctlText, WordsComeBack) {

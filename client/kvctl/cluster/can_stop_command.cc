@@ -10,6 +10,7 @@
 #include "client/kvctl/text/cluster/health_text.h"
 #include "client/kvctl/text/cluster/stop_check.h"
 #include "client/kvctl/text/format.h"
+#include "proto/types/error.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -40,7 +41,9 @@ std::vector<std::string> FindObstacles(Context& context, uint64_t store) {
         absl::StrCat("store ", store, " is not in the cluster: see kvctl store list"))};
   }
   for (const auto& [id, answer] : answers) {
-    if (absl::IsPermissionDenied(answer.status())) throw Failure{answer.status()};
+    if (absl::IsPermissionDenied(answer.status()) ||
+        ReasonOf(answer.status()) == ErrorReason::kRateLimited)
+      throw Failure{answer.status()};
   }
   std::vector<std::string> obstacles = ObstaclesToStop(store, answers);
   bool complete = !obstacles.empty() || answers.at(store).ok();

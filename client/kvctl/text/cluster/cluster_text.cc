@@ -102,7 +102,8 @@ std::string CopiesText(const StoreAnswers& answers) {
 
 bool IsRefusal(const absl::Status& status) {
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
-         ReasonOf(status) == ErrorReason::kPermissionsUnknown;
+         ReasonOf(status) == ErrorReason::kPermissionsUnknown ||
+         ReasonOf(status) == ErrorReason::kRateLimited;
 }
 
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json) {

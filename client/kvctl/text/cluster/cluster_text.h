@@ -13,7 +13,7 @@ namespace kvd::kvctl {
 // By store; one that did not answer has an error instead.
 using StoreAnswers = std::map<uint64_t, absl::StatusOr<v1::StatusResponse>>;
 
-// Whether a store is running, but refused the caller's credentials or could not check them.
+// Whether a store is running, but has refused the caller, or could not check its credentials.
 bool IsRefusal(const absl::Status& status);
 
 // Of every store of `members`. Each answer that is there holds a group.
