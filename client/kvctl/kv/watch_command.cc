@@ -31,7 +31,10 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
   *watcher = OrFail(context.client())->Watch(options);
   auto first =
       (*watcher)->Next(std::chrono::ceil<milliseconds>(end - std::chrono::steady_clock::now()));
-  if (!first.ok() || first->resolved != 0) return first;
+  // After a timeout the result is the requested position. A feed that resumes outlasts an outage.
+  if (!first.ok() || !options.resume.empty() || !first->changes.empty() ||
+      first->resolved > options.after || std::chrono::steady_clock::now() < end)
+    return first;
   return absl::DeadlineExceededError(absl::StrCat("no store responded within ", context.timeout_ms,
                                                   " ms at ", absl::StrJoin(context.addresses, ", "),
                                                   ": is one running there?"));
