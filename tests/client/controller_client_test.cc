@@ -2,6 +2,7 @@
 #include "client/tools/admin/controller_client.h"
 
 #include <arpa/inet.h>
+#include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <netinet/in.h>
@@ -9,10 +10,16 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/connection/jobs_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvd/v1/access.grpc.pb.h"
+#include "kvd/v1/backups.grpc.pb.h"
+#include "kvd/v1/cluster.grpc.pb.h"
+#include "kvd/v1/standby.grpc.pb.h"
 #include "proto/types/error.h"
 
 namespace kvd::client {
@@ -63,11 +70,6 @@ class Store : public v1::Controller::Service {
     out->add_settings()->set_name(address_);
     return grpc::Status::OK;
   }
-  grpc::Status SetSetting(grpc::ServerContext* context, const v1::SetSettingRequest*,
-                          v1::SetSettingResponse*) override {
-    Answer(context);
-    return grpc::Status::OK;
-  }
   grpc::Status Begin(grpc::ServerContext* context, const v1::BeginRequest*,
                      v1::BeginResponse* out) override {
     Answer(context);
@@ -85,6 +87,30 @@ class Store : public v1::Controller::Service {
   const bool answers_;
   std::atomic<int> calls_ = 0;
   std::string address_;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+// Ends every call as gRPC does when a connection breaks.
+class LosingStore : public grpc::CallbackGenericService {
+ public:
+  LosingStore() {
+    server_ = grpc::ServerBuilder()
+                  .AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_)
+                  .RegisterCallbackGenericService(this)
+                  .BuildAndStart();
+  }
+  std::string address() const { return absl::StrCat("127.0.0.1:", port_); }
+
+  grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext*) override {
+    struct Reactor : grpc::ServerGenericBidiReactor {
+      Reactor() { Finish({grpc::StatusCode::UNAVAILABLE, "Socket closed"}); }
+      void OnDone() override { delete this; }
+    };
+    return new Reactor();
+  }
+
+ private:
+  int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
 
@@ -130,14 +156,31 @@ TEST(ControllerClient, AnOperationIsBegunOnce) {
 }
 
 TEST(ControllerClient, OnlyAChangeThatWasSentHasAnUnknownOutcome) {
-  Store mute(/*answers=*/false);
-  ControllerClient client({mute.address()}, milliseconds(500));
-  const absl::Status sent = client.Call(&Stub::SetSetting, v1::SetSettingRequest()).status();
-  // On a stalled machine the deadline can pass before the request is sent.
-  if (mute.calls() > 0) {
-    EXPECT_EQ(ReasonOf(sent), ErrorReason::kOutcomeUnknown) << sent;
-  }
-  EXPECT_EQ(ReasonOf(Ask(client).status()), ErrorReason::kNone);
+  LosingStore store;
+  AnyStore stores({store.address()}, milliseconds(30'000), nullptr);
+  auto reason = [&stores](auto method) {
+    return ReasonOf(stores.Call(method, {}, {.awaits_stores = false}).status());
+  };
+  const std::vector<ErrorReason> changes = {reason(&Stub::Begin),
+                                            reason(&Stub::Cancel),
+                                            reason(&Stub::ChangeEtcdKeyspace),
+                                            reason(&Stub::Scatter),
+                                            reason(&Stub::SetSetting),
+                                            reason(&Stub::SetStoreLabel),
+                                            reason(&Stub::SetStoreState),
+                                            reason(&v1::Access::Stub::ChangeAccess),
+                                            reason(&v1::Access::Stub::ChangePassword),
+                                            reason(&v1::Backups::Stub::ChangeSchedule),
+                                            reason(&v1::Cluster::Stub::ChangeMembership),
+                                            reason(&v1::Cluster::Stub::TransferLeadership),
+                                            reason(&v1::Jobs::Stub::SetJobSetting),
+                                            reason(&v1::Standby::Stub::ChangeStandby)};
+  EXPECT_THAT(changes, ::testing::Each(ErrorReason::kOutcomeUnknown));
+  EXPECT_EQ(reason(&Stub::ListSettings), ErrorReason::kNone);
+  EXPECT_EQ(reason(&v1::Jobs::Stub::SubmitJob), ErrorReason::kNone);
+  JobsClient jobs({store.address()}, milliseconds(30'000));
+  EXPECT_EQ(ReasonOf(jobs.Submit({}, 0, {.awaits_stores = false, .changes = true}).status()),
+            ErrorReason::kOutcomeUnknown);
   ControllerClient nowhere({"127.0.0.1:1"}, milliseconds(200));
   EXPECT_TRUE(
       absl::IsUnavailable(nowhere.Call(&Stub::SetSetting, v1::SetSettingRequest()).status()));

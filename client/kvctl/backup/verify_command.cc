@@ -58,7 +58,7 @@ void ReportVerification(const BackupTarget& target, client::AnyStore* stores, ui
   verified->set_timestamp(timestamp);
   verified->set_error(DefectText(outcome));
   absl::Status status = stores->Call(&v1::Backups::Stub::ChangeSchedule, request).status();
-  if (ShouldChangeStore(status))
+  if (IsRetryable(status))
     PrintBackupNote(absl::StrCat("kvctl health will not show this result: ", status.message()));
 }
 

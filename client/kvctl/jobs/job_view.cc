@@ -103,8 +103,10 @@ void LookForSlowCode(const Context& context, uint64_t job, const std::future<voi
 }  // namespace
 
 absl::StatusOr<uint64_t> SubmitJob(client::JobsClient* client, const v1::JobSpec& spec) {
-  auto response = client->Submit(spec);
-  if (!ShouldChangeStore(response.status())) return response;
+  const bool writes_keys = spec.output().kind() == v1::JobOutput::REPLACE ||
+                           spec.output().kind() == v1::JobOutput::MERGE;
+  auto response = client->Submit(spec, /*nonce=*/0, {.changes = writes_keys});
+  if (!IsRetryable(response.status())) return response;
   return WithSuffix(response.status(), "; to check whether the job was submitted: kvctl job list");
 }
 

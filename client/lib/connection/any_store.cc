@@ -30,6 +30,27 @@ AnyStore::~AnyStore() {
   new std::shared_ptr<grpc::Channel>(std::move(kept_));
 }
 
+// Submitting and cancelling a job are absent: released programs repeat these calls of kvd::Jobs
+// after UNAVAILABLE.
+bool AnyStore::ChangesCluster(std::string_view request_type) {
+  static constexpr std::string_view kChanges[] = {"BeginRequest",
+                                                  "CancelRequest",
+                                                  "ChangeAccessRequest",
+                                                  "ChangeEtcdKeyspaceRequest",
+                                                  "ChangeMembershipRequest",
+                                                  "ChangePasswordRequest",
+                                                  "ChangeScheduleRequest",
+                                                  "ChangeStandbyRequest",
+                                                  "ScatterRequest",
+                                                  "SetJobSettingRequest",
+                                                  "SetSettingRequest",
+                                                  "SetStoreLabelRequest",
+                                                  "SetStoreStateRequest",
+                                                  "TransferLeadershipRequest"};
+  const std::string_view name = request_type.substr(request_type.rfind('.') + 1);
+  return std::find(std::begin(kChanges), std::end(kChanges), name) != std::end(kChanges);
+}
+
 absl::Status AnyStore::Try(const Attempt& attempt, Time end, const CallOptions& options) {
   if (process_.forked()) return process_.Check();
   bool maybe_applied = false;

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -29,7 +30,8 @@ struct CallOptions {
   // Otherwise the call ends once each store has failed, unless one of them lacks a leader. Each
   // store then gets the time of `takes`, even beyond the deadline.
   bool awaits_stores = true;
-  // Whether a failure after an attempt without a response is an unknown outcome.
+  // Whether a failure after an attempt without a response is an unknown outcome. Call sets it for
+  // the requests that change the cluster.
   bool changes = false;
 };
 
@@ -52,7 +54,8 @@ class AnyStore {
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
-                                const Request& request, const CallOptions& options = {}) {
+                                const Request& request, CallOptions options = {}) {
+    options.changes |= ChangesCluster(request.GetTypeName());
     Response response;
     absl::Status status = Try(
         [&](const std::shared_ptr<grpc::Channel>& channel, Time until) {
@@ -85,6 +88,7 @@ class AnyStore {
   void Add(const std::vector<std::string>& addresses);
 
  private:
+  static bool ChangesCluster(std::string_view request_type);
   absl::Status TryInTurn(const Attempt& attempt, Time end, const CallOptions& options,
                          bool* maybe_applied);
   // Waits until the channel is connected or has failed. Returns false if neither happens by

@@ -27,11 +27,12 @@ uint64_t MakeNonce() {
 
 }  // namespace
 
-absl::StatusOr<uint64_t> JobsClient::Submit(const v1::JobSpec& spec, uint64_t nonce) {
+absl::StatusOr<uint64_t> JobsClient::Submit(const v1::JobSpec& spec, uint64_t nonce,
+                                            const CallOptions& options) {
   v1::SubmitJobRequest request;
   *request.mutable_spec() = spec;
   request.set_nonce(nonce != 0 ? nonce : MakeNonce());
-  auto response = Call(&v1::Jobs::Stub::SubmitJob, request);
+  auto response = Call(&v1::Jobs::Stub::SubmitJob, request, options);
   if (!response.ok()) return response.status();
   return response->job_id();
 }

@@ -34,10 +34,9 @@ class JobsClient {
   template <class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (v1::Jobs::Stub::*method)(grpc::ClientContext*,
                                                                        const Request&, Response*),
-                                const Request& request) {
+                                const Request& request, CallOptions options = {}) {
     absl::Status status = cluster_ == 0 ? absl::OkStatus() : FindStores();
     if (!status.ok()) return status;
-    CallOptions options;
     // These run code of a user's, or ask all stores.
     bool runs_code =
         std::is_same_v<Request, v1::DryRunRequest> || std::is_same_v<Request, v1::SubmitJobRequest>;
@@ -47,7 +46,8 @@ class JobsClient {
     return stores_.Call(method, request, options);
   }
   // Returns the job's ID. Retries create no second job; `nonce` 0 selects a random one.
-  absl::StatusOr<uint64_t> Submit(const v1::JobSpec& spec, uint64_t nonce = 0);
+  absl::StatusOr<uint64_t> Submit(const v1::JobSpec& spec, uint64_t nonce = 0,
+                                  const CallOptions& options = {});
 
   // Calls `seen` with the job at once and each time that something has changed, until it is over or
   // `seen` returns false; gives what it saw last. A store that goes away is replaced by another

@@ -61,12 +61,12 @@ absl::StatusOr<v1::GroupStatus> ClusterClient::Group(uint64_t group) {
 
 absl::StatusOr<v1::ChangeMembershipResponse> ClusterClient::Change(
     const v1::ChangeMembershipRequest& request) {
-  return Stores().Call(&v1::Cluster::Stub::ChangeMembership, request, LongCall(/*changes=*/true));
+  return Stores().Call(&v1::Cluster::Stub::ChangeMembership, request, LongCall());
 }
 
 absl::StatusOr<v1::TransferLeadershipResponse> ClusterClient::Transfer(
     const v1::TransferLeadershipRequest& request) {
-  return Stores().Call(&v1::Cluster::Stub::TransferLeadership, request, LongCall(/*changes=*/true));
+  return Stores().Call(&v1::Cluster::Stub::TransferLeadership, request, LongCall());
 }
 
 absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(
@@ -74,7 +74,7 @@ absl::StatusOr<v1::StartVerificationResponse> ClusterClient::StartVerification(
   v1::StartVerificationRequest request;
   request.set_previous_verification_id(previous_id);
   request.set_group_id(group);
-  return Stores().Call(&v1::Cluster::Stub::StartVerification, request, LongCall(/*changes=*/false));
+  return Stores().Call(&v1::Cluster::Stub::StartVerification, request, LongCall());
 }
 
 absl::StatusOr<v1::GetVerificationResponse> ClusterClient::VerificationOf(

@@ -51,9 +51,7 @@ class ClusterClient {
   absl::StatusOr<Response> CallAt(const std::string& address, std::chrono::milliseconds timeout,
                                   Method<Request, Response> method, const Request& request) const;
   AnyStore Stores() const { return {addresses_, deadline_, security_}; }
-  CallOptions LongCall(bool changes) const {
-    return {.takes = deadline_, .awaits_stores = false, .changes = changes};
-  }
+  CallOptions LongCall() const { return {.takes = deadline_, .awaits_stores = false}; }
 
   // For a call to one store that may be down: at most three seconds.
   std::chrono::milliseconds ShortTimeout() const;

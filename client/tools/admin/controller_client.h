@@ -24,13 +24,8 @@ class ControllerClient {
                                                                              const Request&,
                                                                              Response*),
                                 const Request& request) {
-    constexpr bool kBegins = std::is_same_v<Request, v1::BeginRequest>;
-    constexpr bool kChanges = kBegins || std::is_same_v<Request, v1::CancelRequest> ||
-                              std::is_same_v<Request, v1::ScatterRequest> ||
-                              std::is_same_v<Request, v1::SetSettingRequest> ||
-                              std::is_same_v<Request, v1::SetStoreLabelRequest> ||
-                              std::is_same_v<Request, v1::SetStoreStateRequest>;
-    return stores_.Call(method, request, {.repeatable = !kBegins, .changes = kChanges});
+    return stores_.Call(method, request,
+                        {.repeatable = !std::is_same_v<Request, v1::BeginRequest>});
   }
 
  private:
