@@ -2,7 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "server/daemon/identity/random_id.h"
+#include "proto/foundation/runtime/random_id.h"
 
 namespace kvd::server {
 namespace {

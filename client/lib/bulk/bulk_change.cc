@@ -1,7 +1,6 @@
 #include "client/lib/bulk/bulk_change.h"
 
 #include <future>
-#include <random>
 #include <thread>
 #include <tuple>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/types/error.h"
 #include "proto/types/error_rules.h"
 
@@ -73,8 +73,7 @@ absl::Status BulkChange::Accept(Response response) {
 
 absl::Status BulkChange::Begin(uint64_t rows, uint64_t bytes) {
   v1::BeginChangeRequest request;
-  std::random_device random;
-  request.set_request_id(uint64_t{random()} << 32 | random() | 1);
+  request.set_request_id(RandomId());
   for (const BulkRange& range : options_.ranges) {
     v1::ChangeRange* added = request.add_ranges();
     added->mutable_range()->set_start(range.start);

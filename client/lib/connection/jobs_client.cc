@@ -1,10 +1,10 @@
 #include "client/lib/connection/jobs_client.h"
 
 #include <algorithm>
-#include <random>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/network/grpc/grpc_network.h"
 #include "proto/types/error_rules.h"
 
@@ -18,20 +18,13 @@ constexpr std::chrono::seconds kQuietMax(10);
 // Before a stream that broke is begun again.
 constexpr std::chrono::milliseconds kPause(50);
 
-uint64_t MakeNonce() {
-  std::random_device random;
-  uint64_t nonce = 0;
-  while (nonce == 0) nonce = uint64_t{random()} << 32 | random();
-  return nonce;
-}
-
 }  // namespace
 
 absl::StatusOr<uint64_t> JobsClient::Submit(const v1::JobSpec& spec, uint64_t nonce,
                                             const CallOptions& options) {
   v1::SubmitJobRequest request;
   *request.mutable_spec() = spec;
-  request.set_nonce(nonce != 0 ? nonce : MakeNonce());
+  request.set_nonce(nonce != 0 ? nonce : RandomId());
   auto response = Call(&v1::Jobs::Stub::SubmitJob, request, options);
   if (!response.ok()) return response.status();
   return response->job_id();

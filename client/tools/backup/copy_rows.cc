@@ -1,7 +1,6 @@
 #include "client/tools/backup/copy_rows.h"
 
 #include <algorithm>
-#include <random>
 #include <thread>
 
 #include "client/tools/backup/directory/partial_backup.h"
@@ -11,6 +10,7 @@
 #include "proto/archive/segment_writer.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/runtime/durable_file.h"
+#include "proto/foundation/runtime/random_id.h"
 
 namespace kvd::backup {
 namespace {
@@ -25,10 +25,8 @@ uint64_t SortedRunBytesMax() { return Budget(uint64_t{64} << 20, 64 << 10); }
 // A segment in progress, and the totals of its rows.
 struct OpenSegment {
   OpenSegment(const Link& link, bool encrypted)
-      : writer(link.archive.objects,
-               {link.chain, link.timestamp,
-                uint64_t{std::random_device()()} << 32 | std::random_device()(), encrypted,
-                /*local=*/true}) {}
+      : writer(link.archive.objects, {link.chain, link.timestamp, RandomId(), encrypted,
+                                      /*local=*/true}) {}
 
   // Writes the rows as one frame.
   absl::Status Add(const Rows& frame) {

@@ -5,13 +5,13 @@
 #include <chrono>
 #include <filesystem>
 #include <optional>
-#include <random>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/controller.grpc.pb.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "proto/foundation/runtime/periodic_thread.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/types/error_rules.h"
 
 namespace kvd::backup {
@@ -34,9 +34,8 @@ class Reporter {
   Reporter(client::AnyStore* stores, const CreateOptions& options)
       : stores_(stores), checker_(options.checker.get()) {
     constexpr uint64_t kIntervalSecondsMax = uint64_t{31} * 24 * 3600;
-    std::random_device random;
     base_.set_directory(ReportedName(options.directory));
-    base_.set_attempt(uint64_t{random()} << 32 | random());
+    base_.set_attempt(RandomId());
     base_.set_interval_s(std::min(options.every_s != 0 ? options.every_s : options.keep_history_s,
                                   kIntervalSecondsMax));
     thread_.emplace(Clock::duration::zero(), kReportInterval, [this] { SendProgress(); });

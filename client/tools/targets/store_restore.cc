@@ -1,10 +1,10 @@
 #include "client/tools/targets/store_restore.h"
 
-#include <random>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/types/error.h"
 #include "proto/types/error_rules.h"
 #include "proto/types/released_errors.h"
@@ -45,8 +45,7 @@ absl::StatusOr<RestoreRecord> RunOnStores(
   internal::v1::RestoreRequest request;
   request.set_poll(record.id());
   if (record.id() == 0) {
-    std::random_device random;
-    record.set_id(uint64_t{random()} << 31 | random() | 1);
+    record.set_id(RandomId());
     *request.mutable_start() = record;
   }
   for (auto heard = std::chrono::steady_clock::now();;

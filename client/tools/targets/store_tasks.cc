@@ -1,13 +1,13 @@
 #include "client/tools/targets/store_tasks.h"
 
 #include <algorithm>
-#include <random>
 #include <set>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/internal/v1/backup_tasks.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "proto/types/error_rules.h"
@@ -113,8 +113,7 @@ StoreTasks::Member* StoreTasks::Next() {
 }
 
 StoreTasks::Result StoreTasks::Run(internal::v1::BackupTask task) {
-  std::random_device random;
-  task.set_id(uint64_t{random()} << 32 | random() | 1);
+  task.set_id(RandomId());
   if (task.has_get() || task.has_hash()) task.set_bytes_per_second(bytes_per_second_);
   if (task.store_id() != 0) return RunOnce(task, own_.get());
   const Clock::time_point began = Clock::now();

@@ -1,11 +1,11 @@
 #include "server/console/kv/range_deletion.h"
 
 #include <algorithm>
-#include <random>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "kvd/v1/bulk.pb.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/types/error.h"
 #include "proto/types/error_rules.h"
 #include "server/console/kv/reads.h"
@@ -18,8 +18,7 @@ namespace {
 class RangeDeletion final : public KvExchange {
  public:
   explicit RangeDeletion(const KeyRange& range) : count_(ScanRequestFor(range)) {
-    std::random_device random;
-    begin_.set_request_id(std::uniform_int_distribution<uint64_t>(1)(random));
+    begin_.set_request_id(RandomId());
     begin_.set_kind("delete");
     v1::ChangeRange* deleted = begin_.add_ranges();
     *deleted->mutable_range() = count_.range();

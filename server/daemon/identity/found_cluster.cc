@@ -1,7 +1,7 @@
 #include "server/daemon/identity/found_cluster.h"
 
 #include "absl/strings/str_cat.h"
-#include "server/daemon/identity/random_id.h"
+#include "proto/foundation/runtime/random_id.h"
 
 namespace kvd::server {
 

@@ -8,10 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encryption/master_keys.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/foundation/tls/pem.h"
 #include "server/daemon/identity/found_cluster.h"
 #include "server/daemon/identity/join_cluster.h"
-#include "server/daemon/identity/random_id.h"
 #include "server/datadir/key_file.h"
 #include "shardctrler/state/types.h"
 

@@ -5,18 +5,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <random>
 
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/runtime/random_id.h"
 #include "proto/foundation/runtime/running_loop.h"
 
 namespace kvd {
 namespace {
-
-uint64_t Seed() {
-  std::random_device device;
-  return (static_cast<uint64_t>(device()) << 32) | device();
-}
 
 gpr_timespec FromNow(Duration d) {
   // gRPC rounds deadlines up to milliseconds: "now" could mean a millisecond of waiting.
@@ -67,7 +62,7 @@ thread_local CqLoop* CqLoop::current_ = nullptr;
 thread_local CqLoop* CqLoop::thread_owner_ = nullptr;
 
 CqLoop::CqLoop(std::unique_ptr<grpc::CompletionQueue> queue)
-    : queue_(std::move(queue)), random_(Seed()) {}
+    : queue_(std::move(queue)), random_(RandomId()) {}
 
 CqLoop::~CqLoop() = default;
 

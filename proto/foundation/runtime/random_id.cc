@@ -1,12 +1,12 @@
-#include "server/daemon/identity/random_id.h"
+#include "proto/foundation/runtime/random_id.h"
 
 #include <random>
 
-namespace kvd::server {
+namespace kvd {
 
 uint64_t RandomId() {
   std::random_device device;
   return ((static_cast<uint64_t>(device()) << 32) | device()) >> 1 | 1;
 }
 
-}  // namespace kvd::server
+}  // namespace kvd
