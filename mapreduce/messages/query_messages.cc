@@ -1,6 +1,7 @@
 // SQL queries from and to messages.
 #include "absl/strings/str_cat.h"
 #include "mapreduce/messages/messages.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/cluster_identity.h"
 
 namespace kvd::jobs {
@@ -25,10 +26,7 @@ std::string QuerySummary(std::string_view text, size_t bytes_max) {
     space = blank;
   }
   if (line.size() <= bytes_max) return line;
-  size_t end = bytes_max - kEllipsis.size();
-  // A message cannot hold part of a UTF-8 character.
-  while (end > 0 && (static_cast<uint8_t>(line[end]) & 0xc0) == 0x80) --end;
-  return line.substr(0, end).append(kEllipsis);
+  return CutUtf8(line, bytes_max - kEllipsis.size()).append(kEllipsis);
 }
 
 absl::Status CheckQueriesSupported(uint32_t cluster_version) {

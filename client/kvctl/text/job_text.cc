@@ -11,6 +11,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/sql_text.h"
 #include "client/lib/jobs/job_convert.h"
+#include "proto/foundation/encoding/utf8.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::kvctl {
@@ -180,14 +181,6 @@ std::string TasksText(const Phase& phase) {
   return out;
 }
 
-// Whole characters.
-std::string Cut(std::string line, size_t width) {
-  if (line.size() <= width) return line;
-  while (width > 0 && (static_cast<unsigned char>(line[width]) & 0xc0) == 0x80) --width;
-  line.resize(width);
-  return line;
-}
-
 }  // namespace
 
 std::string StateName(v1::JobStatus::State state) {
@@ -352,16 +345,16 @@ std::string WarningsText(const v1::JobStatus& job) {
 
 std::vector<std::string> ProgressLines(const v1::JobStatus& job, size_t width) {
   constexpr int kBar = 20;
-  std::vector<std::string> lines = {Cut(Headline(job), width)};
+  std::vector<std::string> lines = {CutUtf8(Headline(job), width)};
   for (const Phase& phase : job.phases()) {
     int percent = Percent(phase);
     auto full = static_cast<size_t>(percent * kBar / 100);
     std::string bar = std::string(full, '#') + std::string(kBar - full, '.');
     lines.push_back(
-        Cut(absl::StrFormat("%-8s[%s] %3d %%  %s of %s, %s", client::PhaseName(phase.name()), bar,
-                            percent, HumanBytes(phase.bytes_done()), HumanBytes(phase.bytes()),
-                            TasksText(phase)),
-            width));
+        CutUtf8(absl::StrFormat("%-8s[%s] %3d %%  %s of %s, %s", client::PhaseName(phase.name()),
+                                bar, percent, HumanBytes(phase.bytes_done()),
+                                HumanBytes(phase.bytes()), TasksText(phase)),
+                width));
   }
   return lines;
 }

@@ -26,13 +26,6 @@ constexpr size_t kStageRequestBytes = 1 << 20;
 constexpr size_t kDescriptionBytesMax = 256;
 constexpr uint64_t kRoundsMax = 100;
 
-// Protobuf requires UTF-8, so no character may be split.
-std::string CutDescription(std::string_view text) {
-  std::string cut = ToUtf8(text).substr(0, kDescriptionBytesMax);
-  while (!IsUtf8(cut)) cut.pop_back();
-  return cut;
-}
-
 }  // namespace
 
 absl::Status BulkChange::CheckCancelled() const {
@@ -81,7 +74,7 @@ absl::Status BulkChange::Begin(uint64_t rows, uint64_t bytes) {
     added->set_replace(range.replace);
   }
   request.set_kind(ToUtf8(options_.kind));
-  request.set_description(CutDescription(options_.description));
+  request.set_description(CutUtf8(ToUtf8(options_.description), kDescriptionBytesMax));
   request.set_expected_rows(rows);
   request.set_expected_bytes(bytes);
   request.set_exclusive(options_.exclusive);

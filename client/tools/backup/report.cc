@@ -22,9 +22,7 @@ constexpr std::chrono::seconds kReportInterval(2);
 // Valid UTF-8 within the limit of a report's fields.
 std::string ReportText(const std::string& bytes) {
   constexpr size_t kBytesMax = 1024;
-  std::string text = ToUtf8(bytes).substr(0, kBytesMax);
-  while (!IsUtf8(text)) text.pop_back();
-  return text;
+  return CutUtf8(ToUtf8(bytes), kBytesMax);
 }
 
 // Sends the start and the progress from a thread of its own, so that the backup never waits for the

@@ -46,4 +46,10 @@ std::string ToUtf8(std::string_view bytes) {
   return out;
 }
 
+std::string CutUtf8(std::string_view text, size_t bytes_max) {
+  size_t end = bytes_max;
+  while (end > 0 && end < text.size() && (static_cast<uint8_t>(text[end]) >> 6) == 2) --end;
+  return std::string(text.substr(0, end));
+}
+
 }  // namespace kvd

@@ -12,5 +12,7 @@ size_t Utf8CharacterBytes(std::string_view bytes);
 bool IsUtf8(std::string_view bytes);
 // For people: each byte that belongs to no character becomes \xNN, the rest stays.
 std::string ToUtf8(std::string_view bytes);
+// The longest prefix of at most `bytes_max` bytes that does not end inside a character.
+std::string CutUtf8(std::string_view text, size_t bytes_max);
 
 }  // namespace kvd
