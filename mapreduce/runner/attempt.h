@@ -1,7 +1,6 @@
 // One attempt, from its assignment to what is told of it.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <initializer_list>

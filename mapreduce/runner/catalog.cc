@@ -3,7 +3,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "mapreduce/functions/registry.h"
 #include "mapreduce/runner/guest_code.h"
 #include "mapreduce/worker/host/pipe_command.h"

@@ -2,7 +2,6 @@
 // the shuffle (mapreduce/dataflow). Knows nothing of where records come from.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>

@@ -3,7 +3,6 @@
 #include <map>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/thread_worker.h"
 #include "proto/types/error.h"

@@ -6,9 +6,7 @@
 
 #include <array>
 #include <atomic>
-#include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 

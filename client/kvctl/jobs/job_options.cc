@@ -3,7 +3,6 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/job_spec.h"
 #include "proto/foundation/base/status_message.h"

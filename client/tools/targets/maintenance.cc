@@ -1,6 +1,5 @@
 #include "client/tools/targets/maintenance.h"
 
-#include <algorithm>
 #include <atomic>
 #include <map>
 #include <set>

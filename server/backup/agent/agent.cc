@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "proto/archive/target_url.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"

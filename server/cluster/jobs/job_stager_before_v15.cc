@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "proto/types/error_rules.h"
 #include "server/group/state/output_codec.h"
 

@@ -3,7 +3,6 @@
 // store's loop.
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "mapreduce/coordinator/agent.h"

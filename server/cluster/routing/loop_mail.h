@@ -1,7 +1,6 @@
 // Tasks for another loop, all of a turn at a time: waking a loop costs more than a task.
 #pragma once
 
-#include <memory>
 #include <utility>
 #include <vector>
 

@@ -1,6 +1,5 @@
 #include "server/controller/backup/schedule_role.h"
 
-#include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "server/controller/backup/schedule_changes.h"
 #include "server/controller/backup/schedule_rules.h"

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "server/controller/cluster/controller_role.h"
 #include "shardctrler/driver/operator_guard.h"
 

@@ -6,7 +6,6 @@
 
 #include <functional>
 #include <list>
-#include <memory>
 #include <optional>
 
 #include "absl/status/statusor.h"

@@ -2,7 +2,6 @@
 // idempotent, so a new leader can continue from any logged state. Lives on the store's loop.
 #pragma once
 
-#include <memory>
 #include <optional>
 
 #include "proto/foundation/runtime/lifetime.h"

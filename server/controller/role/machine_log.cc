@@ -1,6 +1,5 @@
 #include "server/controller/role/machine_log.h"
 
-#include "absl/strings/str_cat.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <deque>
-#include <memory>
 
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/controller/standby/inherited_changes.h"

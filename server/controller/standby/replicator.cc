@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "proto/types/timestamp_text.h"
 #include "server/cluster/standby/primary_call.h"
 #include "server/controller/standby/inherited_changes.h"

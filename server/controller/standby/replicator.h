@@ -3,7 +3,6 @@
 // store's loop.
 #pragma once
 
-#include <memory>
 #include <optional>
 
 #include "proto/foundation/runtime/lifetime.h"

@@ -2,8 +2,6 @@
 // for one term of the controller's leader, and lives on the store's loop.
 #pragma once
 
-#include <memory>
-
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/controller/standby/followers.h"
 #include "server/controller/standby/inheritor.h"

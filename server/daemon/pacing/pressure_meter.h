@@ -3,7 +3,6 @@
 // background work can remove, on a leader and on a follower. Lives on the store's loop.
 #pragma once
 
-#include <memory>
 #include <vector>
 
 #include "proto/foundation/runtime/periodic_timer.h"

@@ -12,7 +12,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "kvd/v1/kv.pb.h"
 #include "proto/foundation/runtime/lifetime.h"

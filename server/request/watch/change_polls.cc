@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
 #include "proto/types/history_error.h"

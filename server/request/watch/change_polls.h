@@ -12,7 +12,6 @@
 #include <memory>
 #include <set>
 #include <unordered_map>
-#include <vector>
 
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/request/protocol/router.h"

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/types/error.h"
 #include "server/request/watch/change_poll.h"
