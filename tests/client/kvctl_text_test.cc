@@ -27,6 +27,17 @@ TEST(KvctlText, AStoreThatLimitsTheCallerIsNotDown) {
   EXPECT_FALSE(IsRefusal(absl::UnavailableError("any text")));
 }
 
+TEST(KvctlText, AReplicaThatHasNeverRespondedHasNoDurationOfSilence) {
+  v1::GroupStatus group;
+  group.set_role(v1::GroupStatus::LEADER);
+  v1::ReplicaStatus* replica = group.add_replicas();
+  replica->set_store_id(2);
+  replica->set_last_contact_ms(7'000);
+  EXPECT_THAT(GroupText(group, /*json=*/false), HasSubstr("silent for 7 s\n"));
+  replica->set_last_contact_ms(86'400'000);
+  EXPECT_THAT(GroupText(group, /*json=*/false), HasSubstr("silent\n"));
+}
+
 TEST(KvctlText, WordsComeBack) {
   for (const std::vector<std::string>& words :
        {std::vector<std::string>{"export", "my file", ""}, {"it's", "\"", "\\", "$HOME", "a;b"}}) {

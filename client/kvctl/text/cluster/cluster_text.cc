@@ -144,8 +144,11 @@ namespace {
 // replica fell silent says nothing of now.
 std::string ProgressText(const v1::GroupStatus& group, const v1::ReplicaStatus& replica) {
   constexpr uint64_t kSilentMs = 5'000;
+  // The highest value, which a leader also reports if the replica has never responded to it.
+  constexpr uint64_t kDayMs = 86'400'000;
   if (replica.store_id() == group.leader_store_id()) return "leader";
   if (group.role() != v1::GroupStatus::LEADER) return "-";
+  if (replica.last_contact_ms() >= kDayMs) return "silent";
   if (replica.last_contact_ms() >= kSilentMs)
     return absl::StrCat("silent for ", replica.last_contact_ms() / 1000, " s");
   return Escape(replica.progress());
