@@ -27,7 +27,7 @@ struct CallOptions {
   bool repeatable = true;
   // So long a store may work for it: none is left earlier, and the deadline is not before.
   std::chrono::milliseconds takes{0};
-  // Otherwise the call ends once each store has failed, unless one of them lacks a leader. Each
+  // If false, the call ends once each store has failed, unless one of them lacks a leader. Each
   // store then gets the time of `takes`, even beyond the deadline.
   bool awaits_stores = true;
   // Whether a failure after an attempt without a response is an unknown outcome. Call sets it for

@@ -18,8 +18,8 @@ struct Identity {
 };
 
 struct DispatcherOptions {
-  // Requests for a shard that is just arriving wait for it so long, and so many of them; so do
-  // reads of what a job's output is just about to replace.
+  // The limits for requests that wait for an arriving shard, or for a job's output to replace the
+  // keys that they read.
   Duration hold_max = milliseconds(2000);
   size_t held_max = 8192;
   size_t held_bytes_max = 64 << 20;

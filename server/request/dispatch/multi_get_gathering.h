@@ -1,5 +1,5 @@
-// A multi-get whose keys several groups own: each is asked for its own, and those that answered as
-// of an earlier timestamp than another once more, so that all keys are read at one timestamp.
+// A multi-get of keys in several groups. Groups that have responded at an earlier timestamp than
+// another group are asked again, so that all keys are read at one timestamp.
 #pragma once
 
 #include "server/request/dispatch/dispatch_context.h"

@@ -46,7 +46,7 @@ void RequestRouting::Respond(const RequestPtr& request, const Route& route, Time
 void RequestRouting::Refuse(const RequestItem& item, const Route& route, const absl::Status& status,
                             const ItemCallback& done) {
   absl::Status told = status;
-  // Who is in the way here knows of no addresses.
+  // The group's own error does not contain the leader's address.
   if (ReasonOf(status) == ErrorReason::kNotLeader)
     told = NotLeadingError(route, context_.identity.store);
   // A replica that is too stale refuses a bounded-stale read, and the client asks another one.

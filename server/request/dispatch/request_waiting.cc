@@ -48,7 +48,7 @@ void RequestWaiting::Hold(const RequestPtr& request, absl::Status late) {
   request->BeginWait(context_.loop, RequestWaits::kLocks);
   uint64_t id = next_held_++;
   Held held{request, bytes, nullptr, id, std::move(late)};
-  // Other shards' changes look at it again, and give it no more time.
+  // A change of another shard dispatches the request again, but does not extend its time limit.
   if (request->held_until == kLongAgo)
     request->held_until = context_.loop->Now() + context_.options.hold_max;
   Duration left = std::max<Duration>(request->held_until - context_.loop->Now(), Duration::zero());

@@ -67,7 +67,7 @@ class RequestWaiting {
     size_t bytes = 0;
     std::unique_ptr<Timer> timer;
     uint64_t id = 0;
-    absl::Status late;  // what to say if it has waited in vain
+    absl::Status late;  // the refusal after the time limit
   };
 
   using AwaitingId = std::pair<GroupId, uint64_t>;

@@ -16,7 +16,7 @@
 namespace kvd::service {
 namespace {
 
-// One log entry is one group's: what names keys of several can't be done at once.
+// A log entry belongs to one group, so it cannot change keys of several groups.
 absl::Status CheckOneGroup(const RequestItem& item, Router* router) {
   absl::Status status;
   Route route = router->Find(RoutingKey(item));
@@ -24,7 +24,7 @@ absl::Status CheckOneGroup(const RequestItem& item, Router* router) {
     if (!status.ok()) return;
     Route other = router->Find(key);
     if (!other.group || other.group == route.group) return;
-    // No verdict: an earlier attempt may have been applied when they were one group's.
+    // The error is not final: an earlier attempt may have found the keys in one group.
     status = AcrossGroupsError(
         key,
         absl::StrCat("keys of one write must be in one group: key ", Printable(RoutingKey(item)),
@@ -71,7 +71,7 @@ void WritePath::ExecuteWrite(const RequestPtr& request, const Route& route) {
     return routing_.Respond(request, route, Timestamp(), std::move(out));
   }
   request->BeginReplication(context_.loop, route.here->host());
-  // What is left of the item tells which response to make.
+  // The item has lost its contents to the command, but still determines the type of the response.
   shard::CommandCallback answer = [this, alive = context_.lifetime.Observe(), request, route,
                                    end_turns](absl::StatusOr<shard::CommandResult> result) {
     if (!alive.expired()) request->EndReplication(context_.loop);
@@ -105,7 +105,7 @@ void WritePath::ExecuteWrite(const RequestPtr& request, const Route& route) {
   route.here->Submit(*std::move(command), std::move(answer));
 }
 
-// What would be refused when it is applied goes elsewhere, or waits, at once.
+// A write that the group would refuse when applying it is redirected or held before it is logged.
 bool WritePath::IsHindered(const RequestPtr& request, const Route& route, bool* several) {
   const shard::ShardTable& shards = route.here->meta().shards;
   const shard::TransactionTable& transactions = route.here->meta().transactions;

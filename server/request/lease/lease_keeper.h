@@ -67,7 +67,7 @@ class LeaseKeeper {
   // Reads all records again.
   void BeginAnew();
   void Leave();
-  // Reads all records from `from` on.
+  // Reads the records of all leases and their owners.
   void Load();
   void LoadPage(const v1::ScanResponse& page);
   void OnLoaded();
