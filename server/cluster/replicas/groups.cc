@@ -206,7 +206,7 @@ void Groups::Erase(GroupId id, Task then) {
   };
   // The state of a later replica is created by the same worker, and so after the erasure.
   LoopWorker(environment_.loop, options_.snapshot_installer)
-      .Run(std::move(erase), lifetime_.Bind([then = std::move(then)]() mutable { then(); }));
+      .Run(std::move(erase), lifetime_.Bind(std::move(then)));
 }
 
 void Groups::Retire(GroupId id) {

@@ -16,11 +16,7 @@ constexpr int kCallTicksMin = 6;
 
 }  // namespace
 
-StoreDone GroupCaller::Guard(StoreDone done) const {
-  return lifetime_.Bind([done = std::move(done)](absl::StatusOr<wire::StoreResponse> answer) {
-    done(std::move(answer));
-  });
-}
+StoreDone GroupCaller::Guard(StoreDone done) const { return lifetime_.Bind(std::move(done)); }
 
 void GroupCaller::ToAddress(const std::string& address, wire::StoreRequest request,
                             Duration timeout, StoreDone done) {
