@@ -1,6 +1,7 @@
 #include "tests/sim/standby/standby_run.h"
 
 #include <cstdio>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -80,7 +81,9 @@ bool StandbyRun::RunReign() {
   standby_->traffic().ReadAll();
   standby_->traffic().ReadAll(Timestamp(promotion.timestamp() - 1));
   const auto request = primary_->traffic().TakeRepeatable();
-  if (request && request->version <= Timestamp(promotion.kept()))
+  // An earlier write may belong to the tail that this cluster has discarded as a standby.
+  const Timestamp began = std::exchange(last_promotion_, Timestamp(promotion.timestamp()));
+  if (request && request->version > began && request->version <= Timestamp(promotion.kept()))
     standby_->traffic().Repeat(*request);
   Elapse(100, 1500);
   for (Site* site : {primary_, standby_}) site->StopClients();

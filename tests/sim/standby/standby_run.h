@@ -52,6 +52,7 @@ class StandbyRun {
   // From this time on, the standby has none of its own former data.
   MonotonicTime following_since_;
   Timestamp discarded_upto_;  // of that data
+  Timestamp last_promotion_;
 };
 
 }  // namespace kvd::sim
