@@ -69,9 +69,26 @@ kvd_folder(request/txn DEPS kvd_server_request_protocol)
 # Watches.
 kvd_folder(request/watch DEPS kvd_server_request_protocol PRIVATE_DEPS kvd_server_request_etcd)
 
+# Transactions that a store runs for an operation on a lock, a queue or a collection.
+kvd_folder(recipes/base DEPS kvd_server_request_protocol)
+
+# Locks, semaphores and elections.
+kvd_folder(recipes/lock DEPS kvd_server_recipes_base)
+
+# Work queues.
+kvd_folder(recipes/queue DEPS kvd_server_recipes_base)
+
+# Collections and their indexes.
+kvd_folder(recipes/collection DEPS kvd_server_recipes_base)
+
+# Executes the requests on locks, queues and collections.
+kvd_folder(recipes
+  DEPS kvd_server_recipes_base
+  PRIVATE_DEPS kvd_server_recipes_collection kvd_server_recipes_lock kvd_server_recipes_queue)
+
 # The parts of the dispatcher: routing, waiting, forwarding, reads and writes.
 kvd_folder(request/dispatch
-  DEPS kvd_server_request_forward kvd_server_request_lease kvd_server_request_txn kvd_server_request_watch
+  DEPS kvd_server_recipes kvd_server_request_forward kvd_server_request_lease kvd_server_request_txn kvd_server_request_watch
   PRIVATE_DEPS kvd_server_request_etcd)
 
 # Dispatches requests to groups. No gRPC.
@@ -196,7 +213,7 @@ kvd_folder(grpc/auth
 # Listeners, credentials and unary calls.
 kvd_folder(grpc/transport
   DEPS kvd_server_cluster_routing kvd_server_grpc_auth kvd_server_http kvd_server_request_protocol
-  PRIVATE_DEPS kvd_shardctrler_state)
+  PRIVATE_DEPS kvd_server_request kvd_shardctrler_state)
 
 # kvd's gRPC services.
 kvd_folder(grpc

@@ -35,6 +35,7 @@ kvd_unit(kvctl_admin COLD client/kvctl/auth client/kvctl/backup client/kvctl/clu
 
 kvd_unit(state HOT server/group server/storage)
 kvd_unit(request WARM server/admission server/auth server/etcd/api server/etcd/requests server/request)
+kvd_unit(recipes WARM server/recipes)
 kvd_unit(node WARM server/backup/agent server/backup/standby server/cluster server/controller server/node)
 kvd_unit(services WARM raft/transport/grpc server/console server/daemon/job_host server/etcd/grpc server/grpc server/monitor)
 kvd_unit(daemon COOL server/daemon server/etcd/gateway server/http)

@@ -34,11 +34,13 @@ const std::string& OrDefaultKeyspace(const std::string& prefix) {
 const std::string& FirstKey(const v1::EtcdWriteRequest& r) { return OrDefaultKeyspace(r.prefix()); }
 const std::string& FirstKey(const v1::EtcdReadRequest& r) { return OrDefaultKeyspace(r.prefix()); }
 
-// Any other request has one key, a range, or a start.
+// Any other request has one key, a name, a range, or a start.
 template <class Request>
 const std::string& FirstKey(const Request& request) {
   if constexpr (requires { request.key(); }) {
     return request.key();
+  } else if constexpr (kv::RecipeRequest<Request>) {
+    return request.name();
   } else if constexpr (requires { request.range(); }) {
     return request.range().start();
   } else {
@@ -93,6 +95,29 @@ const v1::ReadOptions& ReadOptionsOf(const RequestItem& item) {
     return nullptr;
   });
   return read != nullptr ? *read : v1::ReadOptions::default_instance();
+}
+
+bool IsRecipe(const RequestItem& item) {
+  return WithOperation(item, [](auto operation) {
+    return kv::RecipeRequest<typename decltype(operation)::Request>;
+  });
+}
+
+const v1::WaitOptions& WaitOf(const RequestItem& item) {
+  const v1::WaitOptions* wait = WithOperation(item, [&](auto operation) -> const v1::WaitOptions* {
+    const auto& request = operation.RequestOf(item);
+    if constexpr (requires { request.wait(); }) return &request.wait();
+    return nullptr;
+  });
+  return wait != nullptr ? *wait : v1::WaitOptions::default_instance();
+}
+
+v1::WaitOptions* MutableWaitOf(RequestItem* item) {
+  return WithOperation(*item, [&](auto operation) -> v1::WaitOptions* {
+    auto* request = operation.MutableRequestOf(item);
+    if constexpr (requires { request->wait(); }) return request->mutable_wait();
+    return nullptr;
+  });
 }
 
 bool Answers(const RequestItem& request, const ResponseItem& response) {

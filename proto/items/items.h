@@ -24,6 +24,11 @@ inline bool IsRead(const RequestItem& item) {
 const std::string& RoutingKey(const RequestItem& item);
 // The default options if the request has none.
 const v1::ReadOptions& ReadOptionsOf(const RequestItem& item);
+// Whether it is an operation on a lock, a queue or a collection.
+bool IsRecipe(const RequestItem& item);
+// The default options, or null, if the request's operation cannot wait.
+const v1::WaitOptions& WaitOf(const RequestItem& item);
+v1::WaitOptions* MutableWaitOf(RequestItem* item);
 // Whether the response is one that the request's operation has. False for an error.
 bool Answers(const RequestItem& request, const ResponseItem& response);
 

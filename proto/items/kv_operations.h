@@ -51,9 +51,29 @@ constexpr bool Reads(KvKind kind) {
   ROW("lease", Lease, lease, lease, kReads)                                  \
   ROW("locate", Locate, locate, locate, kReads)
 
+// The operations on locks, queues and collections. A store executes each of them by further
+// requests of the other kinds, and routes it by its `name`.
+#define KVD_RECIPE_OPERATIONS(ROW)                                                              \
+  ROW("acquire", Acquire, acquire, acquire, kWrites)                                            \
+  ROW("release", Release, release, release, kWrites)                                            \
+  ROW("get_leader", GetLeader, get_leader, get_leader, kReads)                                  \
+  ROW("push", Push, push, push, kWrites)                                                        \
+  ROW("take", Take, take, take, kWrites)                                                        \
+  ROW("finish", Finish, finish, finish, kWrites)                                                \
+  ROW("cancel_item", CancelItem, cancel_item, cancel_item, kWrites)                             \
+  ROW("get_queue", GetQueue, get_queue, get_queue, kReadsRange)                                 \
+  ROW("write_record", WriteRecord, write_record, write_record, kWrites)                         \
+  ROW("find_records", FindRecords, find_records, find_records, kReadsValues)                    \
+  ROW("get_collection", GetCollection, get_collection, get_collection, kReads)                  \
+  ROW("change_index", ChangeIndex, change_index, change_index, kWrites)                         \
+  ROW("verify_collection", VerifyCollection, verify_collection, verify_collection, kReadsRange) \
+  ROW("clear_collection", ClearCollection, clear_collection, clear_collection, kWritesRange)    \
+  ROW("withdraw", Withdraw, withdraw, withdraw, kWaits)
+
 // The service's own Scan is a stream of what a pipeline's scan answers page by page.
 #define KVD_KV_OPERATIONS(ROW)                                                         \
   KVD_UNARY_OPERATIONS(ROW)                                                            \
+  KVD_RECIPE_OPERATIONS(ROW)                                                           \
   ROW("scan", Scan, scan, scan, kReadsRange)                                           \
   ROW("transaction_step", TransactionStep, transaction_step, transaction_step, kSteps) \
   ROW("etcd_write", EtcdWrite, etcd_write, etcd, kWrites)                              \
@@ -74,6 +94,16 @@ namespace kv {
   };
 KVD_KV_OPERATIONS(KVD_ROW)
 #undef KVD_ROW
+
+// Whether the request is one of KVD_RECIPE_OPERATIONS.
+template <class Request>
+concept RecipeRequest = requires(const Request& request) {
+  request.name();
+  request.header();
+};
+// Whether the operation becomes one command of a group's log.
+template <class Operation>
+concept IsCommand = !Reads(Operation::kKind) && !RecipeRequest<typename Operation::Request>;
 }  // namespace kv
 
 // Calls `f` with the row, as a type, of the operation that the item asks for, and returns what `f`

@@ -59,7 +59,8 @@ inline constexpr uint32_t kTtlChangeClusterVersion = 21;
 inline constexpr uint32_t kJobRecoveryClusterVersion = 22;
 inline constexpr uint32_t kDropClusterVersion = 22;
 inline constexpr uint32_t kExtendedSqlClusterVersion = 22;
-inline constexpr uint32_t kProgramClusterVersion = 22;
+inline constexpr uint32_t kServedRecipesClusterVersion = 23;
+inline constexpr uint32_t kProgramClusterVersion = 23;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

@@ -4,6 +4,7 @@
 //   name '/' number  a holder or waiter: its kind (1 B) and its owner. In a queue: a work item
 //   name '!' number  the claim of a work item
 //   name '!'         the number of the last party that has passed a barrier
+//   name "!."        marks the name as that of a queue
 //   name "!#" number the attempts of a work item, in decimal, followed by '!' once it is taken
 //   name "/@" number a delayed work item: its attempts, ':' and its value. The number is the Unix
 //                    time in microseconds at which it is due
@@ -30,6 +31,13 @@ inline constexpr char kShared = 's';
 inline constexpr char kParty = 'p';
 
 inline std::string CounterOf(std::string_view name) { return std::string(name) + '#'; }
+
+inline std::string QueueMarkOf(std::string_view name) { return std::string(name) + "!."; }
+
+// `configured` is empty for the default.
+inline std::string DeadLetterOf(const std::string& queue, const std::string& configured) {
+  return configured.empty() ? queue + "/dead" : configured;
+}
 
 // Keys sort by number. Requires: number <= kNumberMax.
 inline std::string NumberedKey(std::string_view prefix, uint64_t number) {

@@ -87,7 +87,7 @@ struct Owner {
 };
 
 // The calls of one owner from one client address.
-struct Connection {
+struct Connection : std::enable_shared_from_this<Connection> {
   // The estimate rises to a larger response immediately, and falls by an eighth with a smaller one.
   void NoteRead(size_t bytes) {
     read_bytes = std::max(bytes, read_bytes - read_bytes / 8);

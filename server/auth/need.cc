@@ -16,10 +16,12 @@
 #include "kvd/v1/standby.pb.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/change_point.h"
+#include "server/auth/recipe_need.h"
 
 namespace kvd::acl {
 namespace {
 
+using acl::Add;
 using google::protobuf::Message;
 using google::protobuf::RepeatedPtrField;
 

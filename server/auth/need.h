@@ -4,6 +4,8 @@
 #include <google/protobuf/message.h>
 
 #include <cstdint>
+#include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,7 +20,7 @@ enum class Level : uint8_t { kAnybody, kUser, kMonitor, kAdmin, kStore };
 enum class Right : uint8_t { kRead, kWrite, kJob };
 inline constexpr const char* kRightNames[] = {"read", "write", "job"};
 
-// A right on keys. The views point into the request.
+// A right on keys. The views point into the request, or into Need::derived_keys.
 struct Use {
   enum class Shape : uint8_t { kKey, kPrefix, kRange };
   Right right;
@@ -41,6 +43,7 @@ struct Need {
   uint64_t job = 0;       // the caller must have submitted this job, and still have its rights
   std::vector<uint64_t> leases = {};  // the caller must have access to them: lease_access.h
   LeaseUse lease_use = LeaseUse::kAttach;
+  std::shared_ptr<std::deque<std::string>> derived_keys = nullptr;
 };
 
 // A message that is no declared request is for stores alone. A JobSpec needs what its job does.

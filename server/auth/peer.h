@@ -18,6 +18,8 @@ class Rights;
 
 namespace kvd::service {
 
+class CallerWaits;
+
 // The other end of one call, which may be a stream of many requests.
 struct Peer {
   std::string address;
@@ -39,6 +41,8 @@ struct Peer {
   std::string audit_fields;
 
   admission::Ticket* ticket = nullptr;  // of a unary call that was queued, until it is answered
+  mutable std::shared_ptr<CallerWaits> waits;  // null until one of its requests may wait
+  bool gone = false;                           // it has cancelled the call, or disconnected
 };
 
 }  // namespace kvd::service

@@ -7,6 +7,7 @@
 #include "proto/items/items.h"
 #include "proto/items/request_id.h"
 #include "proto/types/error.h"
+#include "server/request/caller_waits.h"
 #include "server/request/txn.h"
 
 namespace kvd::service {
@@ -16,7 +17,8 @@ void PipelineForwarder::Forward(const std::string& address, RequestItem item,
   // A locate is a probe, which must not queue behind requests either.
   client::GrpcNetwork* network =
       item.has_transaction_step() || item.has_locate() ? steps_ : network_;
-  network->Call(address, std::move(item), std::chrono::seconds(10), std::move(done));
+  const Duration timeout = std::chrono::seconds(10) + milliseconds(WaitOf(item).ms());
+  network->Call(address, std::move(item), timeout, std::move(done));
 }
 
 // The parts of a request that the log of slow requests needs.
@@ -73,9 +75,12 @@ void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback d
   bool forwarded = header != nullptr && header->forwarded();
   if (header != nullptr) header->set_owner(origin.connection->owner->id);
   Trace trace(origin, item, id);
-  dispatcher_->Execute(std::move(item), [this, trace, token_only, forwarded, start,
-                                         done = std::move(done)](ResponseItem out) {
+  const bool waits = WaitOf(item).ms() != 0;
+  auto respond = [this, trace, token_only, forwarded, waits, start,
+                  done = std::move(done)](ResponseItem out) {
     Duration took = loop_->Now() - start;
+    // A wait that the caller has asked for is no latency.
+    if (waits) took -= std::min<Duration>(took, std::chrono::microseconds(out.timing().locks_us()));
     metrics_->Observe(trace.operation, out.has_error() ? out.error().code() : 0,
                       std::chrono::duration<double>(took).count(), forwarded);
     took += trace.origin.queued;
@@ -87,7 +92,39 @@ void KvService::Execute(const Origin& origin, RequestItem&& item, ItemCallback d
       out.mutable_get()->clear_ttl_ms();
     }
     done(std::move(out));
+  };
+  if (waits) return ExecuteWaiting(origin, std::move(item), std::move(respond));
+  dispatcher_->Execute(std::move(item), std::move(respond));
+}
+
+void KvService::ExecuteWaiting(const Origin& origin, RequestItem item, ItemCallback done) {
+  constexpr size_t kWaitBytes = 4 << 10;
+  const size_t bytes = kWaitBytes + item.ByteSizeLong();
+  auto memory = std::make_shared<admission::Ticket>(origin.connection->shared_from_this());
+  if (absl::Status fits = memory->CheckBuffers(bytes); !fits.ok()) return done(ErrorItem(fits));
+  memory->AddBuffers(bytes);
+  std::shared_ptr<CallerWaits>& waits = origin.peer->waits;
+  if (waits == nullptr) {
+    waits = std::make_shared<CallerWaits>(loop_, dispatcher_);
+    // This keeps the list proportional to the open calls.
+    if (callers_.size() == callers_.capacity())
+      std::erase_if(callers_, [](const auto& caller) { return caller.expired(); });
+    callers_.push_back(waits);
+    if (origin.peer->gone) waits->Withdraw();
+  }
+  waits->Execute(std::move(item), [memory, done = std::move(done)](ResponseItem response) mutable {
+    memory.reset();
+    done(std::move(response));
   });
+}
+
+void KvService::Stop() {
+  stopped_ = true;
+  limit_timer_.Stop();
+  watches_->FailPending(absl::UnavailableError("the store is stopping"));
+  for (const auto& caller : std::exchange(callers_, {})) {
+    if (auto waits = caller.lock()) waits->Stop();
+  }
 }
 
 void KvService::ExecuteFor(Peer* peer, const Origin& origin, RequestItem&& item,
@@ -142,6 +179,9 @@ void KvService::ServeItem(UnaryServer<KvMethods> server, UnaryServer<KvMethods>:
     });
   };
   server.options.repeatable = kRepeatable;
+  server.options.waits = requires(const Request& request) { request.wait(); };
+  // gRPC searches all acceptors at each event, and the SDKs send these requests in pipelines.
+  if (kv::RecipeRequest<Request>) server.options.ahead = 1;
   server.Serve(accept, HandlerOf<Request, Response>(std::move(handle)));
 }
 

@@ -67,11 +67,7 @@ class KvService {
   void set_delete_all_guard(DeleteAllGuard guard) { delete_all_guard_ = std::move(guard); }
 
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
-  void Stop() {
-    stopped_ = true;
-    limit_timer_.Stop();
-    watches_->FailPending(absl::UnavailableError("the store is stopping"));
-  }
+  void Stop();
 
  private:
   class PipelineStream;
@@ -84,13 +80,14 @@ class KvService {
   // The source of an admitted request. The pointers live until the request is answered.
   struct Origin {
     const Peer* peer;
-    const admission::Connection* connection;
+    admission::Connection* connection;
     Duration queued;
   };
   struct Trace;
 
   // Has the dispatcher execute the request, and counts it in the metrics.
   void Execute(const Origin& origin, RequestItem&& item, ItemCallback done);
+  void ExecuteWaiting(const Origin& origin, RequestItem item, ItemCallback done);
   void ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCallback done);
   // Responds with the error, and counts it in the metrics.
   void Refuse(const RequestItem& item, const absl::Status& status, const ItemCallback& done);
@@ -119,6 +116,7 @@ class KvService {
   const std::shared_ptr<watch::WatchDirectory> watches_ = std::make_shared<watch::WatchDirectory>();
   std::function<std::map<StoreId, Duration>()> round_trips_;
   DeleteAllGuard delete_all_guard_;
+  std::vector<std::weak_ptr<CallerWaits>> callers_;
   PeriodicTimer limit_timer_;  // adapts the limit of requests in flight to the round trips
   bool stopped_ = false;
 };

@@ -26,6 +26,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
       : owner_(owner), requests_(owner->requests_), stream_(&context_) {}
 
   void Accept() {
+    context_.AsyncNotifyWhenDone(&call_end_);
     owner_->service_.RequestPipeline(&context_, &stream_, owner_->queue_, owner_->queue_,
                                      AcceptTag(owner_, &owner_->stopped_, [this] { Begin(); }));
   }
@@ -68,6 +69,16 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     const bool sealed_;
   };
 
+  // A failed read does not show a cancellation: a client may close its side, and still read. gRPC
+  // delivers this tag only for a call that has begun.
+  struct CallEnd final : CqTag {
+    void Proceed(bool) override {
+      const std::shared_ptr<PipelineStream> self = std::move(stream);
+      if (self->context_.IsCancelled()) NoteGone(&self->peer_);
+    }
+    std::shared_ptr<PipelineStream> stream;
+  };
+
   struct Unsent {
     ResponseItem response;
     size_t bytes;
@@ -75,6 +86,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
   };
 
   void Begin() {
+    call_end_.stream = shared_from_this();
     peer_ = PeerOf(owner_->gate_, context_);
     // Tells the client that from now on requests may be executed.
     writing_ = true;
@@ -320,6 +332,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
   KvService* const owner_;
   admission::RequestQueue& requests_;
   grpc::ServerContext context_;
+  CallEnd call_end_;
   Peer peer_;
   grpc::ServerAsyncReaderWriter<v1::PipelineResponse, v1::PipelineRequest> stream_;
   v1::PipelineRequest incoming_;

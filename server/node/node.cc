@@ -98,6 +98,7 @@ void Node::OnGroupCreated(GroupId id) {
   service::Dispatcher* dispatcher = &lane(context_.host->IndexOf(id)).dispatcher();
   local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
   local->group->on_leader_known = [dispatcher, id] { dispatcher->OnLeaderKnown(id); };
+  dispatcher->RaiseClusterVersion(identity().version);
   local->group->on_changes = [dispatcher, id] { dispatcher->OnChanges(id); };
   local->group->on_revision = [dispatcher, id](int64_t revision) {
     dispatcher->OnRevision(id, revision);

@@ -152,6 +152,8 @@ void StoreReporter::OnReported(absl::StatusOr<wire::StoreResponse> answer) {
 
 void StoreReporter::TakeAnswer(const wire::ReportResponse& report) {
   parts_.identity->TakeIdentity(report);
+  for (auto& lane : parts_.lanes->all())
+    lane->dispatcher().RaiseClusterVersion(parts_.identity->cluster().version);
   TakeHistory(report.history());
   // The author of a change waits for the confirmation.
   if (quota_sync_.Take(report.quotas())) ReportSoon();

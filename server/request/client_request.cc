@@ -9,10 +9,10 @@
 namespace kvd::service {
 
 absl::Status RewriteClientRequest(Loop* loop, RequestItem* item,
-                                  std::function<void(ResponseItem)>* done) {
+                                  std::function<void(ResponseItem)>* done, bool trusted) {
   absl::Status status = NormalizeRanges(item);
   // Before attaching a lease, which adds keys that a client may not name.
-  if (status.ok()) status = KeepToClientsKeys(item);
+  if (status.ok() && !trusted) status = KeepToClientsKeys(item);
   if (status.ok()) status = PlaceOrderedPuts(loop, item, done);
   if (status.ok()) status = LeadWithEtcdKey(item, done);
   if (status.ok()) status = lease::Attach(item, done);

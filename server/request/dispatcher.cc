@@ -7,12 +7,15 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
+#include "server/recipes/recipe_check.h"
 #include "server/request/atomic_deletion.h"
 #include "server/request/client_request.h"
 #include "server/request/dispatch/multi_get_gathering.h"
+#include "server/request/protocol/client_keys.h"
 #include "server/request/protocol/client_ranges.h"
 #include "server/request/protocol/request_keys.h"
 #include "server/request/protocol/request_options.h"
+#include "server/request/range_watch.h"
 
 namespace kvd::service {
 
@@ -24,11 +27,26 @@ Dispatcher::Dispatcher(Loop* loop, Router* router, Forwarder* forwarder, Identit
 
 Dispatcher::~Dispatcher() {
   context_.lifetime.End();
+  recipes_.Stop();
   waiting_.EndTurns();
   writes_.Stop();
   leader_services_.Stop();
   // A live transaction would follow a refused step with another one, which cannot be routed now.
   waiting_.EndWaits();
+}
+
+served::Context Dispatcher::RecipeContext() {
+  return {.loop = context_.loop,
+          .execute =
+              [this](RequestItem item, ItemCallback done) {
+                Begin(std::move(item), ComesHome<ResponseItem>(context_.loop, std::move(done)),
+                      /*trusted=*/true);
+              },
+          .watch = std::bind_front(WatchRange, context_.loop, this),
+          .in_one_group =
+              [router = context_.router](std::string_view a, std::string_view b) {
+                return router->Find(a).group == router->Find(b).group;
+              }};
 }
 
 absl::Status Dispatcher::Check(const RequestItem& item) const {
@@ -49,17 +67,27 @@ absl::Status Dispatcher::Check(const RequestItem& item) const {
     if (options.ok()) options = history_->CheckRequest(item);
     if (!options.ok()) return options;
   }
-  return CheckRead(item);
+  return IsRecipe(item) ? served::CheckRecipe(item) : CheckRead(item);
 }
 
 void Dispatcher::Execute(RequestItem item, ItemCallback done) {
   KVD_CHECK_LOOP(context_.loop);
-  done = ComesHome<ResponseItem>(context_.loop, std::move(done));
+  Begin(std::move(item), ComesHome<ResponseItem>(context_.loop, std::move(done)),
+        /*trusted=*/false);
+}
+
+void Dispatcher::Begin(RequestItem item, ItemCallback done, bool trusted) {
   absl::Status status = Check(item);
   if (!status.ok()) return routing_.Refuse(item, Route(), status, done);
   if (item.has_locate()) return Locate(item, done);
   if (!HeaderOf(item)->forwarded()) {
-    status = RewriteClientRequest(context_.loop, &item, &done);
+    if (served::RecipeService* recipes = recipes_.service();
+        !trusted && recipes != nullptr && recipes->Concerns(item)) {
+      // The service may add the store's own keys, but the client must not name them.
+      status = KeepToClientsKeys(&item);
+      if (status.ok()) return recipes->Intercept(std::move(item), std::move(done));
+    }
+    if (status.ok()) status = RewriteClientRequest(context_.loop, &item, &done, trusted);
     if (!status.ok()) return routing_.Refuse(item, Route(), status, done);
     if (HasEqualBounds(item.delete_range().range())) return DeleteNothing(item, done);
     if (item.delete_range().atomic())
@@ -76,6 +104,7 @@ void Dispatcher::Execute(RequestItem item, ItemCallback done) {
     request->hops = 0;
     request->meant = GroupId(header.group_id());
   }
+  request->one_attempt = trusted && HeaderOf(request->item)->has_writer();
   request->pieces = std::move(pieces);
   request->pieces != nullptr ? waiting_.AwaitDisk(request, routing_.RouteOf(*request))
                              : Dispatch(request);
@@ -90,6 +119,9 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
   KVD_CHECK_LOOP(context_.loop);
   if (request->waits != nullptr) request->waits->End(context_.loop->Now());
   Route route = routing_.RouteOf(*request);
+  const bool recipe = IsRecipe(request->item);
+  if (recipe && recipes_.service() == nullptr)
+    return routing_.Refuse(request, Route(), absl::UnavailableError("the store is stopping"));
   if (!route.group) {
     return routing_.Refuse(
         request, route,
@@ -97,10 +129,11 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
                                             Printable(request->key), " yet")));
   }
   if (GatherMultiGet(context_, request, route)) return;
+  if (recipe && recipes_.ExecuteBeforeUpgrade(request, route)) return;
   // What was passed on to this store is for its replica, whether that leads or not.
   bool stays = HeaderOf(request->item)->forwarded();
   if (route.other_loop || (route.beside && stays)) return forwarding_.ToOtherLoop(request, route);
-  bool of_leader = request->item.has_changes() || request->item.has_lease();
+  bool of_leader = recipe || request->item.has_changes() || request->item.has_lease();
   bool read = IsRead(request->item) && !of_leader;
   bool lasts = !request->office || IsRead(request->item) ||
                (route.here != nullptr && Lasts(*request->office, *route.here));
@@ -120,6 +153,7 @@ void Dispatcher::Dispatch(const RequestPtr& request) {
   if (read && (waiting_.AwaitTurn(request, route) || waiting_.AwaitRevision(request, route)))
     return;
   if (read) return reads_.ExecuteRead(request, route, /*read_index=*/false);
+  if (recipe) return recipes_.ExecuteAtLeader(request, route);
   if (request->item.has_changes()) return leader_services_.AwaitChanges(request, route);
   if (request->item.has_lease()) return leader_services_.AskOfLeases(request, route);
   writes_.ExecuteWrite(request, route);
@@ -166,6 +200,12 @@ void Dispatcher::Locate(const RequestItem& item, const ItemCallback& done) {
       out.mutable_locate()->add_store_addresses(std::move(address));
   }
   done(std::move(out));
+}
+
+void Dispatcher::OnChanges(GroupId group) {
+  leader_services_.OnChanges(group);
+  const shard::DataGroup* here = context_.router->To(group).here;
+  if (here == nullptr || !here->leads()) recipes_.service()->EndWaits(group);
 }
 
 void Dispatcher::OnShardsChanged() {

@@ -8,6 +8,7 @@
 
 #include "server/request/dispatch/leader_services.h"
 #include "server/request/dispatch/read_path.h"
+#include "server/request/dispatch/recipe_path.h"
 #include "server/request/dispatch/write_path.h"
 #include "server/request/protocol/history_view.h"
 #include "server/request/protocol/translate.h"
@@ -55,7 +56,9 @@ class Dispatcher {
   // Looks after the group's parts of writes over several groups: DataGroup::on_transactions.
   void TendTransactions(GroupId group) { writes_.TendTransactions(group); }
   // Tells those who watch keys of the group, and who looks after leases: DataGroup::on_changes.
-  void OnChanges(GroupId group) { leader_services_.OnChanges(group); }
+  void OnChanges(GroupId group);
+  // The cluster has at least this version.
+  void RaiseClusterVersion(uint32_t version) { recipes_.service()->RaiseClusterVersion(version); }
 
   // Valid until the loop's next task.
   const HistoryView& history() const { return *history_; }
@@ -72,6 +75,9 @@ class Dispatcher {
 
  private:
   absl::Status Check(const RequestItem& item) const;
+  served::Context RecipeContext();
+  // `trusted`: the request may name the store's own keys, and is not intercepted.
+  void Begin(RequestItem item, ItemCallback done, bool trusted);
   void Dispatch(const RequestPtr& request);
   void DeleteNothing(const RequestItem& item, const ItemCallback& done) const;
   // Responds with this store's copy of the map.
@@ -86,6 +92,7 @@ class Dispatcher {
   ReadPath reads_{&context_, &routing_, &waiting_, &forwarding_};
   WritePath writes_{&context_, &routing_, &waiting_};
   LeaderServices leader_services_{&context_, &routing_, &waiting_};
+  RecipePath recipes_{&routing_, &waiting_, RecipeContext()};
 };
 
 }  // namespace kvd::service

@@ -52,6 +52,13 @@ void WatchReader::Next(Page page) {
   GoOn();
 }
 
+void WatchReader::Stop() {
+  page_ = nullptr;
+  parts_.clear();
+  ++round_;
+  again_.reset();
+}
+
 void WatchReader::Finish(absl::StatusOr<v1::WatchResponse> page) {
   Page told = std::exchange(page_, nullptr);
   if (told != nullptr) told(std::move(page));

@@ -31,6 +31,8 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   // Calls back once: with changes, or without any when it is time to tell how far the watch is, and
   // once it has begun. One at a time, and none after an error.
   void Next(Page page);
+  // Ends the watch without calling back. It does not use the dispatcher again.
+  void Stop();
 
  private:
   // What one group has of the range.

@@ -19,6 +19,7 @@ NO_CONNECTION = {"no TLS", "wrong CA", "expired", "other cluster's store"}
 
 KEY = {"key": b"a/k"}
 OTHER = {"key": b"c/k"}
+NAME = {"name": b"a/n"}
 RANGE = {"range": {"start": b"a/", "end": b"a0"}}
 PUT = [{**KEY, "put": {}}]
 SPEC = {"recipe": "word-count", "inputs": [{"prefix": b"a/"}], "allow_empty": True}
@@ -61,6 +62,13 @@ TABLE = [
     ("Kv.Txn", {"success": PUT, "failure": [{**OTHER, "put": {}}]}, ADMIN),
     ("Kv.Lease", {"action": "GRANT", "ttl_ms": 1000}, USER),
     ("Kv.Lease", {}, ADMIN),
+    ("Kv.Acquire Kv.Release Kv.Push Kv.Take Kv.Finish Kv.CancelItem Kv.WriteRecord "
+     "Kv.ClearCollection", NAME, OWNER),
+    ("Kv.GetLeader Kv.GetQueue Kv.FindRecords Kv.GetCollection Kv.VerifyCollection", NAME, READ),
+    ("Kv.VerifyCollection", {**NAME, "repair": True}, OWNER),
+    ("Kv.ChangeIndex", {"name": b"a/c", "index": {"name": "i"}, "drop": True}, READ),
+    ("Kv.Acquire Kv.Push Kv.Take", {"name": b"a"}, ADMIN),
+    ("Kv.Pipeline", {"items": [{"withdraw": NAME}]}, STORE),
     ("Kv.Pipeline", {"items": [{"put": KEY}]}, WRITE),
     ("Kv.Pipeline", {"items": [{"scan": RANGE}]}, READ),
     ("Kv.Pipeline", {"items": [{"transaction_step": KEY}]}, STORE),

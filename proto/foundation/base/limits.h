@@ -39,6 +39,7 @@ inline constexpr size_t kPipelineInFlightMax = 16384;
 inline constexpr uint64_t kTtlMillisMax = uint64_t{10} * 365 * 24 * 3600 * 1000;
 inline constexpr uint64_t kStalenessMillisMax = uint64_t{24} * 3600 * 1000;
 inline constexpr uint64_t kStalenessMillisDefault = 10'000;
+inline constexpr uint64_t kWaitMillisMax = 60'000;  // of one call, for a lock or an item
 inline constexpr uint64_t kLeaseMillisMin = 1'000;
 inline constexpr uint64_t kLeaseMillisMax = uint64_t{24} * 3600 * 1000;
 inline constexpr size_t kLeasesNamedMax = 10'000;  // in one request

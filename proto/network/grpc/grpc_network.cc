@@ -182,8 +182,10 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
       progress_.ForgetBefore(pending_.empty() ? next_id_ : pending_.begin()->first);
       for (ResponseItem& item : *response_.mutable_items()) {
         if (sealed_ && !(item.has_sealed() && Unseal(&item))) return Close();
-        // A poll of a watch waits for changes, not in the queue.
-        if (!item.has_error() && !item.has_changes()) progress_.NoteResponse(item.id(), now);
+        // These requests wait for other clients, not in the queue.
+        const bool waited = item.has_changes() || item.has_acquire() || item.has_take() ||
+                            item.has_get_leader() || item.has_change_index();
+        if (!item.has_error() && !waited) progress_.NoteResponse(item.id(), now);
         auto it = pending_.find(item.id());
         if (it == pending_.end()) continue;
         item.set_id(it->second.caller_id);

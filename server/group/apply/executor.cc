@@ -206,6 +206,7 @@ absl::StatusOr<CommandResult> Executor::ResultOf(const Command& command,
   }
   CommandResult result;
   result.duplicate = true;
+  result.earlier_attempt = primary.timestamp;
   result.status = FailureStatus(outcome.failure, command.PrimaryKey());
   result.conditions_held = !outcome.otherwise;
   result.failed_condition = outcome.failed_condition;

@@ -1,5 +1,5 @@
-// The keys that the entries of an unwritten batch name. A command that reads other keys can be
-// executed before the batch is written. May report a key that no entry names, but misses none.
+// The keys that the entries of an unwritten batch write. A command that reads other keys can be
+// executed before the batch is written. May report a key that no entry writes, but misses none.
 #pragma once
 
 #include <bitset>
@@ -17,9 +17,17 @@ class TouchedKeys {
   // A step that ends locks writes keys that it does not name: add those too.
   void Add(const Command& command) {
     if (command.kind == CommandKind::kClockAdvance) return;
-    if (!ForEachKey(command, [this](std::string_view key) { Add(key); })) any_ = true;
+    if (command.kind != CommandKind::kWrite) {
+      if (!ForEachKey(command, [this](std::string_view key) { Add(key); })) any_ = true;
+    } else if (!command.conditions.empty()) {
+      // Of the keys that a write only reads, the primary one may get an outcome version.
+      Add(command.PrimaryKey());
+    }
     for (const auto* operations : {&command.operations, &command.otherwise}) {
-      for (const Operation& op : *operations) placeholders_ = placeholders_ || op.ordered;
+      for (const Operation& op : *operations) {
+        Add(op.key);
+        placeholders_ = placeholders_ || op.ordered;
+      }
     }
   }
   bool MayHaveKeyOf(const Command& command) const {

@@ -205,6 +205,7 @@ struct CommandResult {
   uint32_t position = 0;
   // Found in the history instead of being applied again.
   bool duplicate = false;
+  Timestamp earlier_attempt;  // of a duplicate
   // Of a duplicate: it was applied as one of several groups'.
   bool several_groups = false;
 

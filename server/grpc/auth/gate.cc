@@ -13,6 +13,7 @@
 #include "kvd/v1/kv.pb.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
+#include "server/auth/recipe_need.h"
 #include "server/cluster/records/rules_copy.h"
 #include "server/grpc/auth/audit_log.h"
 #include "server/grpc/auth/relayed_peer.h"
@@ -104,6 +105,27 @@ void NameLeaseUser(const Peer& peer, const acl::Need& need, Gate::Message* reque
   // With authentication off, a certificate may have any name.
   lease->set_user(CheckUserName("user", peer.name).ok() ? MakeOwner(peer.name, peer.user_id) : "");
   lease->set_restricted(peer.rights != nullptr && !peer.rights->admin());
+}
+
+// Some permissions are needed only if the data calls for a further step. The request carries the
+// refusal of that step to the store that executes it.
+void NoteRefusals(const acl::Rights* user, const acl::Need& need, Gate::Message* request) {
+  if (need.forwarded || need.derived_keys == nullptr) return;
+  auto note_retry = [user](auto* with_retry) {
+    if (with_retry == nullptr || (user == nullptr && !with_retry->has_retry())) return;
+    v1::RetryOptions* retry = with_retry->mutable_retry();
+    retry->clear_dead_letter_refusal();
+    if (user == nullptr || retry->max_attempts() == 0) return;
+    retry->set_dead_letter_refusal(
+        std::string(user->Check(acl::DeadLetterNeed(with_retry->name(), *retry)).message()));
+  };
+  note_retry(dynamic_cast<v1::TakeRequest*>(request));
+  note_retry(dynamic_cast<v1::FinishRequest*>(request));
+  if (auto* change = dynamic_cast<v1::ChangeIndexRequest*>(request)) {
+    change->set_change_refusal(
+        user == nullptr ? ""
+                        : std::string(user->Check(acl::IndexChangeNeed(change->name())).message()));
+  }
 }
 
 // HOST:PORT; empty for a call within the process.
@@ -261,6 +283,7 @@ std::optional<absl::Status> Gate::Check(Peer* peer, Message* request) {
   absl::Status verdict = Decide(peer, need);
   NameLeaseUser(*peer, need, request);
   const acl::Rights* user = peer->rights.get();
+  NoteRefusals(user, need, request);
   if (verdict.ok() && user != nullptr) {
     absl::Status within = Count(*peer, need, *request);
     if (!within.ok()) return within;

@@ -9,6 +9,7 @@
 #include "server/auth/peer_owner.h"
 #include "server/grpc/auth/relayed_peer.h"
 #include "server/grpc/transport/loop_requests.h"
+#include "server/request/caller_waits.h"
 
 namespace kvd::service {
 
@@ -22,6 +23,10 @@ Duration TimeLeft(const grpc::ServerContext& context) {
   return context.deadline() - std::chrono::system_clock::now();
 }
 
+void NoteGone(Peer* peer) {
+  if (!std::exchange(peer->gone, true) && peer->waits != nullptr) peer->waits->Withdraw();
+}
+
 // The state that all calls of one method share.
 struct UnaryMethod : UnaryOptions {
   UnaryAccept accept;
@@ -33,6 +38,7 @@ struct UnaryMethod : UnaryOptions {
 class UnaryCall final : public CqTag {
  public:
   explicit UnaryCall(std::shared_ptr<UnaryMethod> method) : method_(std::move(method)) {
+    if (method_->waits) context_.AsyncNotifyWhenDone(&end_);
     method_->accept(&context_, &bytes_, &writer_, this);
   }
 
@@ -43,6 +49,14 @@ class UnaryCall final : public CqTag {
   using Codec = grpc::SerializationTraits<Gate::Message>;
   using Encoding = admission::Ticket::Encoding;
 
+  // gRPC delivers this tag when a call that has begun is finished or cancelled.
+  struct End final : CqTag {
+    explicit End(UnaryCall* of) : call(of) {}
+    void Proceed(bool) override { call->OnEnd(); }
+    UnaryCall* const call;
+  };
+
+  void OnEnd();
   void Enqueue();
   // Checks the deadline, and the permissions unless the handler has run before.
   void Begin();
@@ -60,6 +74,9 @@ class UnaryCall final : public CqTag {
   bool taken_ = false;                       // a client has made this call
   bool reads_values_ = false;
   bool repeated_ = false;
+  End end_{this};
+  bool ended_ = false;
+  bool finished_ = false;  // the response is sent, but `end_` has yet to arrive
   grpc::ByteBuffer bytes_;
   std::unique_ptr<Gate::Message> request_;
   UnaryWriter writer_{&context_};
@@ -76,6 +93,8 @@ void Responder::operator()(const absl::Status& status, const Gate::Message* resp
 }
 
 void UnaryCall::Proceed(bool ok) {
+  finished_ = taken_ && method_->waits && !ended_;
+  if (finished_) return;
   if (taken_ || !ok) return delete this;
   taken_ = true;
   if (*method_->stopped) return Stop();
@@ -86,7 +105,14 @@ void UnaryCall::Proceed(bool ok) {
   if (!Codec::Deserialize(&bytes_, request_.get()).ok())
     return Fail({grpc::StatusCode::INTERNAL, "Unable to parse request"});
   peer_ = PeerOf(method_->gate, context_);
+  peer_.gone = ended_;
   method_->immediate ? Begin() : Enqueue();
+}
+
+void UnaryCall::OnEnd() {
+  if (finished_) return delete this;
+  ended_ = true;
+  if (context_.IsCancelled()) NoteGone(&peer_);
 }
 
 void UnaryCall::Enqueue() {

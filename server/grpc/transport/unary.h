@@ -25,6 +25,9 @@ grpc::Status ToGrpc(const absl::Status& status);
 // Until the deadline of the call.
 Duration TimeLeft(const grpc::ServerContext& context);
 
+// The caller has gone: ends the waits of its requests.
+void NoteGone(Peer* peer);
+
 // The base of a streaming call, which its operations in flight keep alive.
 template <class Stream>
 class StreamCall : public std::enable_shared_from_this<Stream> {
@@ -99,6 +102,8 @@ struct UnaryOptions {
   // Calls do not wait for the turn of their connection: requests of stores must not wait for
   // clients.
   bool immediate = false;
+  // A call may wait, so its cancellation must be noticed.
+  bool waits = false;
 };
 
 // Messages are untyped at this level, so that gRPC's templates are compiled only once.

@@ -45,6 +45,7 @@ struct Request {
   GroupId meant;                             // by the store that forwarded it; 0: unknown
   std::shared_ptr<Pieces> pieces;            // of files that it reads; null: nothing was missing
   std::optional<lease::Office> office;       // a write: only while it lasts
+  bool one_attempt = false;                  // a write whose failure must leave no outcome
   bool in_turn = false;                      // a read that has waited for its turn
   bool preparing = false;                    // a read, during the call of GroupReads::Prepare
   bool needs_leader = false;                 // a read that a follower could not serve

@@ -77,7 +77,7 @@ void RequestForwarding::Forward(const RequestPtr& request, const Route& route) {
       answer = read || absl::IsUnavailable(answer.status()) ? absl::UnavailableError(why)
                                                             : OutcomeUnknownError(why);
     }
-    if (write && kept && RetryWrite(request, route, answer)) return;
+    if (write && kept && !request->one_attempt && RetryWrite(request, route, answer)) return;
     if (anonymous && ReleaseIdentity(request, route, answer)) return context_.dispatch(request);
     OnForwarded(request, route, kept, std::move(answer));
   };

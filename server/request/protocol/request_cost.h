@@ -46,6 +46,8 @@ inline size_t ExtraCostOf(const v1::TxnRequest& request) {
   return static_cast<size_t>(operations) / kOperationsPerRequest;
 }
 
+inline size_t ExtraCostOf(const v1::TakeRequest& request) { return request.count() / 2; }
+
 template <class Request>
 constexpr KvKind KindOf() {
 #define KVD_ROW(name, Method, request, response, kind) \
@@ -63,6 +65,10 @@ admission::Cost CostOf(const Request& request) {
   // Steps that wait for a lock must not delay the step that releases it. Their coordinators have
   // admitted them.
   if (kKind == KvKind::kWaits || kKind == KvKind::kSteps) return {WorkClass::kContinuation};
+  // A call that may wait holds no slot. Its memory is charged when it begins.
+  if constexpr (requires { request.wait().ms(); }) {
+    if (request.wait().ms() != 0) return {WorkClass::kContinuation, 1, request.ByteSizeLong()};
+  }
   admission::Cost cost = admission::WriteCost(1 + ExtraCostOf(request), request.ByteSizeLong());
   if (Reads(kKind)) cost.work = WorkClass::kRead;
   cost.reads_values = kKind == KvKind::kReadsValues || kKind == KvKind::kReadsRange;

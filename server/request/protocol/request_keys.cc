@@ -92,7 +92,9 @@ void ForEachKey(const RequestItem& item, KeyVisitor f) {
 
 absl::Status CheckRead(const RequestItem& item) {
   return WithOperation(item, [&](auto operation) {
-    if constexpr (Reads(operation.kKind)) return CheckLimits(operation.RequestOf(item));
+    if constexpr (Reads(operation.kKind) &&
+                  !kv::RecipeRequest<typename decltype(operation)::Request>)
+      return CheckLimits(operation.RequestOf(item));
     return absl::OkStatus();
   });
 }

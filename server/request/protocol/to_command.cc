@@ -285,6 +285,7 @@ void FillResponse(const shard::CommandResult& result, v1::BatchResponse* respons
   response->set_version(result.version.value());
   response->set_failed_condition(result.failed_condition);
   response->set_current_version(result.current_version.value());
+  response->set_earlier_attempt(result.earlier_attempt.value());
   for (const shard::OperationResult& in : result.items) {
     auto* out = response->add_items();
     out->set_existed(in.existed);
@@ -306,7 +307,7 @@ absl::StatusOr<Command> ToCommand(RequestItem* item) {
     return LimitError("header.writer.sequence", 1, 0, "");
   }
   absl::Status status = WithOperation(*item, [&](auto operation) {
-    if constexpr (Reads(operation.kKind))
+    if constexpr (!kv::IsCommand<decltype(operation)>)
       return absl::InvalidArgumentError("request: expected a write, got a read");
     else
       return FillCommand(operation.MutableRequestOf(item), &command);
@@ -341,7 +342,8 @@ absl::Status FitToClusterVersion(uint32_t version, Command* command) {
 
 void ToResponse(const RequestItem& item, const shard::CommandResult& result, ResponseItem* out) {
   WithOperation(item, [&](auto operation) {
-    if constexpr (!Reads(operation.kKind)) FillResponse(result, operation.MutableResponseOf(out));
+    if constexpr (kv::IsCommand<decltype(operation)>)
+      FillResponse(result, operation.MutableResponseOf(out));
   });
 }
 

@@ -56,7 +56,7 @@ std::unique_ptr<Message> WithMarker(const Descriptor* type, const Path& path) {
 bool IsChecked(const Message& request) {
   Need need = NeedOf(request);
   return need.level != Level::kUser || std::ranges::any_of(need.uses, [](const Use& use) {
-           return use.start == kMarker || use.end == kMarker;
+           return use.start.starts_with(kMarker) || use.end == kMarker;
          });
 }
 
@@ -71,6 +71,14 @@ TEST(NeedTest, EachBytesFieldIsCheckedOrListed) {
       "BatchOperation.Put.value",
       "Condition.value_equals",
       "PutRequest.value",
+      "AcquireRequest.owner",
+      "PushRequest.value",
+      "TakeRequest.owner",
+      "RetryOptions.dead_letter",  // checked by the gate, for the items that move there
+      "PlannedRead.key",           // the client's own results, for which nothing is read
+      "PlannedRead.end",
+      "PlannedRead.Row.key",
+      "PlannedRead.Row.value",
       "Query.Parameter.text",
       "LocateRequest.start",
       "LocateRequest.end",          // the shard map is visible to all users
@@ -87,6 +95,8 @@ TEST(NeedTest, EachBytesFieldIsCheckedOrListed) {
       std::vector<Path> paths;
       FindBytes(type, {}, &paths);
       for (const Path& path : paths) {
+        // These fields of a plan are used only in responses.
+        if (path.size() > 1 && path[0]->name() == "plan" && path[1]->name() != "reads") continue;
         if (!IsChecked(*WithMarker(type, path)))
           unchecked.emplace(path.back()->full_name().substr(std::strlen("kvd.v1.")));
       }

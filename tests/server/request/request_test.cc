@@ -44,6 +44,7 @@ std::vector<Item> AllKinds() {
     if (oneof->field(i)->name() == "sealed") continue;
     if (oneof->field(i)->name() == "transaction_step") continue;
     if (oneof->field(i)->name() == "changes") continue;
+    if (oneof->field(i)->name() == "withdraw") continue;
     if (oneof->field(i)->name().starts_with("etcd")) continue;
     Item& made = all.emplace_back();
     made.GetReflection()->MutableMessage(&made, oneof->field(i));
@@ -68,7 +69,8 @@ void FillKeys(Message* message, std::set<std::string>* keys) {
       FillKeys(reflection->MutableMessage(message, field), keys);
     } else if (field->name() == "absent") {
       reflection->SetBool(message, field, true);
-    } else if (field->name() == "key" || field->name() == "start" || field->name() == "keys") {
+    } else if (field->name() == "key" || field->name() == "start" || field->name() == "keys" ||
+               field->name() == "name") {
       std::string key = absl::StrCat("k", keys->size());
       field->is_repeated() ? reflection->AddString(message, field, key)
                            : reflection->SetString(message, field, key);
@@ -93,6 +95,8 @@ TEST(Operations, EachRequestOfTheProtocolHasARow) {
     const KvOperation& row = kKvOperations.at(item.request_case());
     ASSERT_NE(row.name, nullptr) << field->name() << " has no row in proto/items/kv_operations.h";
     EXPECT_EQ(row.name, field->name());
+    // A store executes these by other requests, which have the options and the ranges.
+    if (IsRecipe(item)) continue;
     const Descriptor* request = field->message_type();
     bool has_options = request->FindFieldByName("read") != nullptr;
     // Locate tells what the store knows, however old that is; leases are in the leader's memory.
@@ -167,7 +171,7 @@ TEST(Requests, AScanGoesByTheEndAtWhichItBegins) {
 TEST(Requests, EveryKeyOfAWriteIsLookedForAndComesIntoItsCommand) {
   int writes = 0;
   for (RequestItem& item : AllKinds<RequestItem>()) {
-    if (IsRead(item)) continue;
+    if (IsRead(item) || IsRecipe(item)) continue;
     ++writes;
     std::set<std::string> named;
     FillKeys(MessageOf(&item), &named);

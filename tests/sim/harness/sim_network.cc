@@ -182,7 +182,7 @@ void SimCaller::Call(const std::string& address, internal::v1::StoreRequest requ
 void SimCaller::Forward(const std::string& address, service::RequestItem item,
                         std::function<void(absl::StatusOr<service::ResponseItem>)> done) {
   // A request for changes waits at the leader, so it has the timeout of a real store.
-  Duration timeout = milliseconds(item.has_changes() ? 10'000 : 2000);
+  Duration timeout = milliseconds(item.has_changes() ? 10'000 : 2000 + WaitOf(item).ms());
   Call(address, std::move(item), timeout, std::move(done));
 }
 

@@ -89,6 +89,7 @@ TEST_F(KeyOperations, ARetryHasTheSameResultAndNoEffect) {
                            key, "' change_ttl { extend_ms: 100000 } } }"))
               .batch();
       response.clear_header();
+      response.clear_earlier_attempt();
       return response.ShortDebugString();
     };
     const std::string first = attempt(1);

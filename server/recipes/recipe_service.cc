@@ -1,0 +1,122 @@
+#include "server/recipes/recipe_service.h"
+
+#include <algorithm>
+#include <set>
+
+#include "proto/types/cluster_identity.h"
+#include "proto/types/error.h"
+#include "server/recipes/collection/collections.h"
+#include "server/recipes/lock/counter.h"
+#include "server/recipes/lock/lock.h"
+#include "server/recipes/queue/consumers.h"
+#include "server/recipes/queue/contents.h"
+#include "server/request/protocol/translate.h"
+
+namespace kvd::served {
+
+struct RecipeService::Parts {
+  struct OpenCall {
+    CallPtr call;
+    GroupId group;
+  };
+
+  explicit Parts(Context given) : context(std::move(given)) {}
+
+  CallPtr Open(RequestItem request, GroupId group, Done done);
+  void Withdraw(const CallPtr& call);
+
+  Context context;
+  Runner runner{&context};
+  ItemOperations items{&runner};
+  Registry<Consumers> consumers{context.loop, [this](const std::string& name) {
+                                  return std::make_shared<Consumers>(&runner, &items, name);
+                                }};
+  Registry<Lock> locks{context.loop, [this](const std::string& name) {
+                         return std::make_shared<Lock>(&runner, name);
+                       }};
+  Collections collections{&runner};
+  std::map<uint64_t, OpenCall> calls;
+  uint64_t last_call = 0;
+  std::set<std::pair<uint64_t, uint64_t>> waits;  // the IDs of each wait and its call
+};
+
+CallPtr RecipeService::Parts::Open(RequestItem request, GroupId group, Done done) {
+  const uint64_t id = ++last_call, wait = WaitOf(request).id();
+  auto close = [this, id, wait, done = std::move(done)](Call* call, ResponseItem response) {
+    const auto open = calls.extract(id);
+    waits.erase({wait, id});
+    done(std::move(response), call->token());
+  };
+  auto call = std::make_shared<Call>(context.loop, std::move(request), std::move(close));
+  calls.emplace_hint(calls.end(), id, OpenCall{call, group});
+  if (wait != 0) waits.emplace(wait, id);
+  return call;
+}
+
+void RecipeService::Parts::Withdraw(const CallPtr& call) {
+  const uint64_t id = call->request().withdraw().wait_id();
+  for (auto wait = waits.lower_bound({id, 0}); wait != waits.end() && wait->first == id; ++wait)
+    calls.at(wait->second).call->Withdraw();
+  call->Respond();
+}
+
+RecipeService::RecipeService(Context context)
+    : parts_(std::make_unique<Parts>(std::move(context))) {}
+
+RecipeService::~RecipeService() {
+  while (!parts_->calls.empty()) {
+    const CallPtr call = parts_->calls.begin()->second.call;
+    call->Respond(IsRead(call->request()) ? absl::UnavailableError("the store is stopping")
+                                          : OutcomeUnknownError("the store is stopping"));
+  }
+}
+
+uint32_t RecipeService::cluster_version() const { return parts_->context.cluster_version; }
+
+void RecipeService::RaiseClusterVersion(uint32_t version) {
+  parts_->context.cluster_version = std::max(cluster_version(), version);
+}
+
+void RecipeService::Execute(RequestItem request, GroupId group, Done done) {
+  const CallPtr call = parts_->Open(std::move(request), group, std::move(done));
+  const std::string& name = RoutingKey(call->request());
+  switch (call->request().request_case()) {
+    case RequestItem::kAcquire: return parts_->locks.Of(name)->Acquire(call);
+    case RequestItem::kRelease: return parts_->locks.Of(name)->Release(call);
+    case RequestItem::kGetLeader: return parts_->locks.Of(name)->GetLeader(call);
+    case RequestItem::kPush: return parts_->items.Push(call);
+    case RequestItem::kTake: return parts_->consumers.Of(name)->Take(call);
+    case RequestItem::kFinish: return parts_->items.Finish(call);
+    case RequestItem::kCancelItem: return parts_->items.Cancel(call);
+    case RequestItem::kGetQueue: return GetQueue(&parts_->runner, call);
+    case RequestItem::kWithdraw: return parts_->Withdraw(call);
+    default: return parts_->collections.Execute(call);
+  }
+}
+
+void RecipeService::EndWaits(GroupId group) {
+  for (const auto& [id, open] : parts_->calls) {
+    if (open.group == group && WaitOf(open.call->request()).continues()) open.call->EndWait();
+  }
+}
+
+bool RecipeService::Concerns(const RequestItem& write) const {
+  return cluster_version() >= kServedRecipesClusterVersion && write.has_batch() &&
+         RestartedCounter(write.batch()) != nullptr;
+}
+
+void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem)> done) {
+  const CallPtr call = parts_->Open(
+      std::move(write), GroupId(),
+      [done = std::move(done)](ResponseItem response, uint64_t) { done(std::move(response)); });
+  const std::string* counter = RestartedCounter(call->request().batch());
+  parts_->runner.Run(
+      call->header().owner(), [call, counter](Transaction& t) { return SeedCounter(t, *counter); },
+      [this, call](const Outcome& outcome) {
+        if (!outcome.status.ok()) return call->Respond(outcome.status);
+        parts_->context.execute(
+            call->request(), [call](ResponseItem response) { call->Relay(std::move(response)); });
+      });
+}
+
+}  // namespace kvd::served

@@ -1,0 +1,271 @@
+// One queue under all faults, with splits among its items, producers of 0.4.0, and the writes of an
+// undo. Each item has a value of its own.
+#include <map>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "proto/types/recipe_keys.h"
+#include "tests/sim/recipes/recipe_client.h"
+
+namespace kvd::sim {
+namespace {
+
+constexpr char kQueue[] = "q";
+
+struct QueueLedger {
+  struct Item {
+    bool pushed = false;  // as acknowledged
+    std::string id;       // as far as any response has named it
+    bool may_be_gone = false;
+    bool gone = false;
+    uint64_t last_claim = 0;
+    uint64_t final_claim = 0;  // the one that has removed it
+  };
+
+  void NoteId(const std::string& value, const std::string& id) {
+    std::string& known = items.at(value).id;
+    EXPECT_TRUE(known.empty() || known == id) << value << " has the IDs " << known << " and " << id;
+    known = id;
+  }
+  void NoteClaim(const v1::QueueItem& taken, uint64_t version) {
+    NoteId(taken.value(), taken.id());
+    Item& item = items.at(taken.value());
+    item.last_claim = std::max(item.last_claim, version);
+    EXPECT_TRUE(!item.gone || version < item.final_claim)
+        << taken.value() << " was delivered again";
+  }
+  void NoteGone(const std::string& value, uint64_t claim) {
+    Item& item = items.at(value);
+    EXPECT_FALSE(std::exchange(item.gone, true)) << value << " was removed twice";
+    EXPECT_LE(item.last_claim, claim) << value << " was removed with a lost claim";
+    item.final_claim = claim;
+  }
+
+  std::map<std::string, Item> items;  // by value
+  std::string last_claim_key;
+  std::map<std::string, uint64_t> replaced;  // the keys of items, with the undo's timestamp
+};
+
+class Producer : public RecipeClient {
+ public:
+  Producer(World* world, Node node, QueueLedger* ledger)
+      : RecipeClient(world, node), ledger_(*ledger) {}
+
+ private:
+  void Run() override {
+    const std::string value = absl::StrCat("v", ledger_.items.size());
+    ledger_.items[value];
+    if (random().Chance(0.15)) return PushAsEarlierClient(value);
+    RequestItem item;
+    item.mutable_push()->set_name(kQueue);
+    item.mutable_push()->set_value(value);
+    if (random().Chance(0.3)) item.mutable_push()->set_delay_ms(random().Between(1, 600));
+    if (random().Chance(0.2)) item.mutable_push()->mutable_plan();
+    Ask(item, [this, value](const ResponseItem& response) {
+      if (response.push().has_plan()) return Commit(value, response.push());
+      ledger_.items[value].pushed = true;
+      ledger_.NoteId(value, response.push().id());
+      random().Chance(0.15) ? Cancel(value) : Again();
+    });
+  }
+
+  void Commit(const std::string& value, const v1::PushResponse& planned) {
+    if (planned.plan().has_error()) return Again();
+    RequestItem item;
+    v1::Condition* vacant = item.mutable_batch()->add_conditions();
+    vacant->set_key(planned.plan().reads(0).key());
+    vacant->set_absent(true);
+    *item.mutable_batch()->mutable_operations() = planned.plan().writes();
+    Ask(item, [this, value, id = planned.id()](const ResponseItem& response) {
+      ledger_.items[value].pushed = response.batch().conditions_held();
+      ledger_.NoteId(value, id);
+      Again();
+    });
+  }
+
+  void PushAsEarlierClient(const std::string& value) {
+    RequestItem count;
+    count.mutable_increment()->set_key(recipes::CounterOf(kQueue));
+    count.mutable_increment()->set_delta(1);
+    Ask(count, [this, value](const ResponseItem& counted) {
+      RequestItem item;
+      item.mutable_put()->set_key(
+          recipes::NumberedKey("q/", static_cast<uint64_t>(counted.write().counter())));
+      item.mutable_put()->set_value(value);
+      v1::Condition* vacant = item.mutable_put()->add_conditions();
+      vacant->set_key(item.put().key());
+      vacant->set_absent(true);
+      Ask(item, [this, value](const ResponseItem& response) {
+        ledger_.items[value].pushed = response.write().applied();
+        Again();
+      });
+    });
+  }
+
+  void Cancel(const std::string& value) {
+    RequestItem item;
+    item.mutable_cancel_item()->set_name(kQueue);
+    item.mutable_cancel_item()->set_id(ledger_.items[value].id);
+    Submit(item, [this, value](const Response& response) {
+      if (!response.ok()) ledger_.items[value].may_be_gone = true;
+      if (response.ok() && response->cancel_item().removed())
+        ledger_.NoteGone(value, response->cancel_item().header().token());
+      Again();
+    });
+  }
+
+  QueueLedger& ledger_;
+};
+
+class QueueWorker : public RecipeClient {
+ public:
+  QueueWorker(World* world, Node node, QueueLedger* ledger)
+      : RecipeClient(world, node), ledger_(*ledger) {}
+
+ private:
+  void Run() override {
+    WithLease([this](uint64_t lease) {
+      RequestItem item;
+      v1::TakeRequest* take = item.mutable_take();
+      take->set_name(kQueue);
+      take->set_lease_id(lease);
+      take->set_count(static_cast<uint32_t>(random().Between(1, 3)));
+      take->mutable_wait()->set_ms(random().Chance(0.3) ? 0 : random().Between(1, 500));
+      take->mutable_wait()->set_continues(random().Chance(0.5));
+      Ask(item, [this, lease](const ResponseItem& response) {
+        for (const v1::QueueItem& taken : response.take().items()) {
+          ledger_.NoteClaim(taken, response.take().version());
+          ledger_.last_claim_key = taken.claim_key();
+        }
+        Work(lease, response.take(), 0);
+      });
+    });
+  }
+
+  void Work(uint64_t lease, const v1::TakeResponse& batch, int next) {
+    if (next == batch.items_size()) return ExpectNoKeys(lease);
+    if (random().Chance(0.03)) return Again();
+    const v1::QueueItem& taken = batch.items(next);
+    const auto action = random().Chance(0.7)
+                            ? v1::FinishRequest::DONE
+                            : static_cast<v1::FinishRequest::Action>(random().Between(1, 3));
+    RequestItem item;
+    if (action == v1::FinishRequest::DONE && random().Chance(0.3)) {
+      *item.mutable_batch()->mutable_conditions() = taken.done_conditions();
+      for (const std::string& key : taken.done_keys()) {
+        v1::BatchOperation* operation = item.mutable_batch()->add_operations();
+        operation->set_key(key);
+        operation->mutable_delete_();
+      }
+    } else {
+      item.mutable_finish()->set_name(kQueue);
+      item.mutable_finish()->set_receipt(taken.receipt());
+      item.mutable_finish()->set_action(action);
+      item.mutable_finish()->mutable_retry()->set_delay_ms(random().Below(2) * 100);
+    }
+    const uint64_t replaced = ledger_.replaced[*recipes::ItemOfClaim(taken.claim_key())];
+    Submit(item, [=, this](const Response& response) {
+      const bool removes = action == v1::FinishRequest::DONE;
+      if (!response.ok() && removes) ledger_.items[taken.value()].may_be_gone = true;
+      if (!response.ok() || !(response->finish().finished() || response->batch().conditions_held()))
+        return Again();
+      EXPECT_LT(replaced, batch.version()) << taken.value() << " was replaced after its claim";
+      if (removes) ledger_.NoteGone(taken.value(), batch.version());
+      Work(lease, batch, next + 1);
+    });
+  }
+
+  QueueLedger& ledger_;
+};
+
+// Lowers or deletes the counter, or writes a taken item again.
+class QueueUndoer : public RecipeClient {
+ public:
+  QueueUndoer(World* world, Node node, QueueLedger* ledger)
+      : RecipeClient(world, node), ledger_(*ledger) {}
+
+ private:
+  void Run() override {
+    RequestItem item;
+    if (random().Chance(0.02)) {
+      item.mutable_put()->set_key(recipes::CounterOf(kQueue));
+      item.mutable_put()->set_value(std::to_string(random().Below(50)));
+      return Ask(item, [this](const auto&) { Again(); });
+    }
+    if (ledger_.last_claim_key.empty() || random().Chance(0.5)) return Again();
+    const std::string key = *recipes::ItemOfClaim(ledger_.last_claim_key);
+    item.mutable_append()->set_key(key);
+    v1::Condition* exists = item.mutable_append()->add_conditions();
+    exists->set_key(key);
+    exists->set_absent(false);
+    Ask(item, [this, key](const ResponseItem& response) {
+      if (response.write().applied()) ledger_.replaced[key] = response.write().version();
+      Again();
+    });
+  }
+
+  QueueLedger& ledger_;
+};
+
+class QueueWork : public RecipeWork {
+ public:
+  explicit QueueWork(World* world) : RecipeWork(world) {
+    Add<Producer>(3, &ledger);
+    Add<QueueWorker>(5, &ledger);
+    Add<QueueUndoer>(1, &ledger);
+  }
+
+  // Calls that do not wait must find all items that are left.
+  void Check() override {
+    RequestItem length;
+    length.mutable_get_queue()->set_name(kQueue);
+    v1::GetQueueResponse left;
+    for (int i = 0; i < 60 && (i == 0 || left.taken() + left.delayed() > 0); ++i) {
+      world_.Elapse(std::chrono::seconds(1));
+      left = Insist(length).get_queue();
+    }
+    ASSERT_EQ(left.taken() + left.delayed(), 0);
+    RequestItem grant, take;
+    grant.mutable_lease()->set_action(v1::LeaseRequest::GRANT);
+    grant.mutable_lease()->set_ttl_ms(3'600'000);
+    take.mutable_take()->set_lease_id(Insist(grant).lease().leases(0).lease_id());
+    take.mutable_take()->set_name(kQueue);
+    take.mutable_take()->set_count(10);
+    std::set<std::string> found;
+    for (v1::TakeResponse batch; !(batch = Insist(take).take()).items().empty();) {
+      for (const v1::QueueItem& item : batch.items()) {
+        ledger.NoteClaim(item, batch.version());
+        EXPECT_TRUE(found.insert(item.value()).second) << item.value() << " exists twice";
+      }
+    }
+    EXPECT_EQ(found.size(), left.ready());
+    for (const auto& [value, item] : ledger.items) {
+      EXPECT_TRUE(!item.pushed || item.gone || item.may_be_gone || found.contains(value))
+          << value << " is lost";
+    }
+  }
+
+  QueueLedger ledger;
+
+ private:
+  std::string BusyKey(Random& random) override {
+    const std::string keys[] = {
+        "q",  "q!.", "q!0", "q#",
+        "q/", "q/@", "r",   recipes::NumberedKey("q/", random.Below(ledger.items.size() + 9))};
+    return keys[std::min(random.Below(std::size(keys) + 4), std::size(keys) - 1)];
+  }
+};
+
+TEST(QueueWorld, EachItemIsCompletedOnceOrRemains) {
+  const size_t completed = ForRecipeSeeds([](World* world) {
+    QueueWork work(world);
+    world->Run(&work);
+    return std::ranges::count_if(work.ledger.items,
+                                 [](const auto& item) { return item.second.gone; });
+  });
+  EXPECT_GT(completed, 20);
+}
+
+}  // namespace
+}  // namespace kvd::sim
