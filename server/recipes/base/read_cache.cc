@@ -8,6 +8,14 @@
 #include "server/request/protocol/translate.h"
 
 namespace kvd::served {
+namespace {
+
+void SetSnapshot(uint64_t timestamp, v1::ReadOptions* read) {
+  read->set_consistency(v1::ReadOptions::SNAPSHOT);
+  read->set_timestamp(timestamp);
+}
+
+}  // namespace
 
 absl::Status PendingStatus() { return absl::Status(absl::StatusCode::kCancelled, ""); }
 
@@ -54,11 +62,6 @@ bool ReadCache::Send(RequestItem request, std::function<void(ResponseItem)> stor
   return !pending_;
 }
 
-void ReadCache::SetOptions(v1::ReadOptions* read) const {
-  read->set_consistency(v1::ReadOptions::SNAPSHOT);
-  read->set_timestamp(snapshot_);
-}
-
 absl::StatusOr<size_t> ReadCache::Fetch(absl::Span<const std::string> keys, size_t keys_min,
                                         size_t bytes_max) {
   for (size_t known = 0;;) {
@@ -73,7 +76,7 @@ absl::StatusOr<size_t> ReadCache::Fetch(absl::Span<const std::string> keys, size
     }
     RequestItem request;
     request.mutable_multi_get()->mutable_keys()->Add(missing.begin(), missing.end());
-    if (snapshot_ != 0) SetOptions(request.mutable_multi_get()->mutable_read());
+    if (snapshot_ != 0) SetSnapshot(snapshot_, request.mutable_multi_get()->mutable_read());
     Send(std::move(request), [this, missing = std::move(missing)](ResponseItem response) mutable {
       StoreKeys(std::move(missing), std::move(response));
     });
@@ -111,7 +114,8 @@ absl::StatusOr<const ScanResult*> ReadCache::Scan(const ScanSpec& spec) {
     scan.rest.set_reverse(spec.reverse);
     scan.rest.set_keys_only(spec.keys_only);
     scan.rest.set_probe(spec.probe);
-    if (snapshot_ != 0) SetOptions(scan.rest.mutable_read());
+    if (const uint64_t timestamp = spec.timestamp != 0 ? spec.timestamp : snapshot_; timestamp != 0)
+      SetSnapshot(timestamp, scan.rest.mutable_read());
     scan.done = spec.start >= spec.end;
   }
   while (failure_.ok() && !scan.done) {

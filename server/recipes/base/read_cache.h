@@ -29,6 +29,8 @@ struct ScanSpec {
   size_t bytes_max = 0;
   // Reads no rows, only the highest timestamp of the range's groups.
   bool probe = false;
+  // Reads at this timestamp, whatever the other reads use. Such a scan must not be validated.
+  uint64_t timestamp = 0;
 
   auto operator<=>(const ScanSpec&) const = default;
 };
@@ -75,7 +77,6 @@ class ReadCache {
  private:
   // Sends the request. Returns whether `store` has already been called with its response.
   bool Send(RequestItem request, std::function<void(ResponseItem)> store);
-  void SetOptions(v1::ReadOptions* read) const;
   void StoreKeys(std::vector<std::string> keys, ResponseItem response);
 
   struct OpenScan {
