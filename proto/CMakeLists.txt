@@ -105,6 +105,9 @@ kvd_folder(foundation/cli DEPS CLI11::CLI11)
 # The values that all modules share. No Protobuf header is visible to their users.
 kvd_folder(types DEPS kvd_proto_foundation_names absl::time PRIVATE_DEPS kvd_proto ${KVD_ISAL})
 
+# The keys, the definition and the index entries of a collection.
+kvd_folder(collection DEPS kvd_proto_types PRIVATE_DEPS absl::int128)
+
 # The operations of the Kv service, and the fields that their requests and responses share.
 kvd_folder(items DEPS kvd_proto kvd_proto_types)
 

@@ -15,6 +15,7 @@ function(kvd_unit NAME LEVEL)
 endfunction()
 
 kvd_unit(types HOT proto/archive proto/foundation proto/items proto/types)
+kvd_unit(collection HOT proto/collection)
 kvd_unit(network HOT proto/foundation/runtime/grpc proto/foundation/tls proto/network/grpc)
 kvd_unit(raft HOT raft/catchup raft/core raft/host raft/log raft/transport)
 kvd_unit(rocks HOT raft/log/rocks raft/rocks server/storage/rocks)
