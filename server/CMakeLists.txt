@@ -79,7 +79,7 @@ kvd_folder(recipes/lock DEPS kvd_server_recipes_base)
 kvd_folder(recipes/queue DEPS kvd_server_recipes_base)
 
 # Collections and their indexes.
-kvd_folder(recipes/collection DEPS kvd_server_recipes_base)
+kvd_folder(recipes/collection DEPS kvd_proto_collection kvd_server_recipes_base)
 
 # Executes the requests on locks, queues and collections.
 kvd_folder(recipes
