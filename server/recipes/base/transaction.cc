@@ -145,6 +145,14 @@ void Transaction::MoveTo(const std::string& primary, v1::BatchRequest* batch) {
   conditions.SwapElements(0, position);
 }
 
+void Transaction::Export(v1::BatchRequest* batch) {
+  MoveTo("", batch);
+  keys_.clear();
+  scans_.clear();
+  required_.clear();
+  writes_.clear();
+}
+
 void Transaction::MoveTo(v1::TransactionPlan* plan) {
   auto add_row = [](const std::string& key, const v1::Version& version, v1::PlannedRead* read) {
     v1::PlannedRead::Row* row = read->add_rows();

@@ -66,6 +66,10 @@ class Transaction {
   void Delete(const std::string& key) { Write(key)->mutable_delete_(); }
   bool has_writes() const { return !writes_.empty(); }
 
+  // Appends the conditions and the writes to a batch that the body commits itself, and forgets
+  // them.
+  void Export(v1::BatchRequest* batch);
+
   // Waits until no other transaction of this loop has passed this call with the same key. They
   // would only conflict. A body may call it for one key.
   absl::Status Serialize(const std::string& key);
