@@ -52,6 +52,26 @@ KeyRange Keys::EntriesOf(std::string_view index) const {
   return {base, base + '\xff'};
 }
 
+std::string_view PrefixOfKey(std::string_view key) {
+  for (size_t slash = key.find('/'); slash <= kNameBytesMax; slash = key.find('/', slash + 1)) {
+    const std::string_view rest = key.substr(slash + 1);
+    if (rest.starts_with("b/")) break;
+    if (rest.starts_with("r/") || rest.starts_with("i/") || rest == kDefinitionName)
+      return key.substr(0, slash == 0 ? 0 : slash + 1);
+  }
+  return {};
+}
+
+std::vector<Keys> CollectionsAround(std::string_view key) {
+  std::vector<Keys> found;
+  for (size_t slash = key.find('/', 1); slash != key.npos; slash = key.find('/', slash + 1)) {
+    Keys keys(key.substr(0, slash + 1));
+    if (!keys.CheckName().ok()) break;
+    found.push_back(std::move(keys));
+  }
+  return found;
+}
+
 absl::Status CheckId(std::string_view id) {
   if (IsUtf8(id)) return CheckLength("the record's ID", id.size());
   return absl::InvalidArgumentError(

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "proto/types/key_range.h"
@@ -40,6 +41,12 @@ class Keys {
   std::string definition_;
   std::string repair_mark_;
 };
+
+// The name and its slash, if the key has the form of a record, an entry or a definition; otherwise
+// empty. The collection need not exist.
+std::string_view PrefixOfKey(std::string_view key);
+// The collections that would have this key or bound of a range under their prefixes.
+std::vector<Keys> CollectionsAround(std::string_view key);
 
 absl::Status CheckId(std::string_view id);
 // The value of a record's index entries.

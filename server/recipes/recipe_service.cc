@@ -5,7 +5,9 @@
 
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
+#include "server/recipes/collection/bypassed_collections.h"
 #include "server/recipes/collection/collections.h"
+#include "server/recipes/collection/direct_write.h"
 #include "server/recipes/lock/counter.h"
 #include "server/recipes/lock/lock.h"
 #include "server/recipes/queue/consumers.h"
@@ -101,15 +103,18 @@ void RecipeService::EndWaits(GroupId group) {
 }
 
 bool RecipeService::Concerns(const RequestItem& write) const {
-  return cluster_version() >= kServedRecipesClusterVersion && write.has_batch() &&
-         RestartedCounter(write.batch()) != nullptr;
+  return cluster_version() >= kServedRecipesClusterVersion &&
+         (RestartedCounter(write.batch()) != nullptr || !BypassedCollections(write).empty());
 }
 
 void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem)> done) {
-  const CallPtr call = parts_->Open(
-      std::move(write), GroupId(),
-      [done = std::move(done)](ResponseItem response, uint64_t) { done(std::move(response)); });
+  auto respond = [id = write.id(), done = std::move(done)](ResponseItem response, uint64_t) {
+    response.set_id(id);
+    done(std::move(response));
+  };
+  const CallPtr call = parts_->Open(std::move(write), GroupId(), std::move(respond));
   const std::string* counter = RestartedCounter(call->request().batch());
+  if (counter == nullptr) return ExecuteDirectWrite(&parts_->runner, call);
   parts_->runner.Run(
       call->header().owner(), [call, counter](Transaction& t) { return SeedCounter(t, *counter); },
       [this, call](const Outcome& outcome) {
