@@ -160,7 +160,7 @@ kvd_folder(controller/quotas
 # Drives bulk changes.
 kvd_folder(controller/bulk
   DEPS kvd_server_cluster_bulk kvd_server_controller_quotas kvd_shardctrler_scheduler
-  PRIVATE_DEPS kvd_server_cluster_jobs)
+  PRIVATE_DEPS kvd_proto_collection kvd_server_cluster_jobs)
 
 # Publishes the outputs of jobs as bulk changes.
 kvd_folder(controller/output DEPS kvd_server_controller_bulk kvd_server_controller_jobs)

@@ -46,9 +46,11 @@ void ControllerRoles::Create(const LocalGroup& local, uint64_t birth) {
                        std::bind_front(&BackgroundRole::HasUnrecordedFailure, background_.get())});
   Add(&quotas_, node_.loop, local.group.get(), node_.caller, local.access.get(),
       &local.machine->state(), local.quota_totals.get());
-  Add(&bulk_, BulkRole::Sources{node_.loop, local.group.get(), node_.caller, local.bulk.get(),
-                                &local.machine->state(), &controller_->load(), &local.jobs->state(),
-                                quotas_.get()});
+  Add(&bulk_,
+      BulkRole::Sources{node_.loop, local.group.get(), node_.caller, local.bulk.get(),
+                        &local.machine->state(), &controller_->load(), &local.jobs->state(),
+                        quotas_.get(),
+                        std::bind_front(&service::Dispatcher::MarkCollections, dispatcher_)});
   Add(&outputs_, OutputRole::Sources{node_.loop, local.group.get(), node_.caller, bulk_.get(),
                                      &local.jobs->state(),
                                      [history = local.history.get()] { return history->since(); }});

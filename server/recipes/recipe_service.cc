@@ -8,6 +8,7 @@
 #include "server/recipes/collection/bypassed_collections.h"
 #include "server/recipes/collection/collections.h"
 #include "server/recipes/collection/direct_write.h"
+#include "server/recipes/collection/repair_mark.h"
 #include "server/recipes/lock/counter.h"
 #include "server/recipes/lock/lock.h"
 #include "server/recipes/queue/consumers.h"
@@ -122,6 +123,14 @@ void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem
         parts_->context.execute(
             call->request(), [call](ResponseItem response) { call->Relay(std::move(response)); });
       });
+}
+
+void RecipeService::MarkCollections(const std::vector<std::string>& prefixes,
+                                    std::function<void(const absl::Status&)> done) {
+  const std::vector<collections::Keys> candidates(prefixes.begin(), prefixes.end());
+  parts_->runner.Run(
+      /*owner=*/0, [candidates](Transaction& t) { return MarkIndexed(t, candidates); },
+      [done = std::move(done)](const Outcome& outcome) { done(outcome.status); });
 }
 
 }  // namespace kvd::served

@@ -5,6 +5,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "proto/foundation/base/ids.h"
 #include "server/recipes/base/context.h"
@@ -32,6 +34,11 @@ class RecipeService {
   // Intercept, which executes it.
   bool Concerns(const RequestItem& write) const;
   void Intercept(RequestItem write, std::function<void(ResponseItem)> done);
+
+  // Marks the collections with these prefixes as needing a repair, if they have indexes. May call
+  // back immediately, and does not after this object's destruction.
+  void MarkCollections(const std::vector<std::string>& prefixes,
+                       std::function<void(const absl::Status&)> done);
 
  private:
   struct Parts;

@@ -57,6 +57,11 @@ class Dispatcher {
   void TendTransactions(GroupId group) { writes_.TendTransactions(group); }
   // Tells those who watch keys of the group, and who looks after leases: DataGroup::on_changes.
   void OnChanges(GroupId group);
+  // See RecipeService::MarkCollections.
+  void MarkCollections(const std::vector<std::string>& prefixes,
+                       std::function<void(const absl::Status&)> done) {
+    recipes_.service()->MarkCollections(prefixes, std::move(done));
+  }
   // The cluster has at least this version.
   void RaiseClusterVersion(uint32_t version) { recipes_.service()->RaiseClusterVersion(version); }
 

@@ -72,6 +72,7 @@ BulkRole::BulkRole(const Sources& sources)
                sources.machine,
                sources.cluster,
                sources.quotas,
+               sources.mark_collections,
                std::bind_front(&BulkRole::Propose, this),
                [this] { ReportProgress(); }},
       log_(sources.loop, sources.group, sources.cluster) {}

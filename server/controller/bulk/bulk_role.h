@@ -25,6 +25,7 @@ class BulkRole : public LeaderRole {
     const shardctrler::ClusterLoad* load;
     const jobs::State* jobs;
     QuotaRole* quotas;
+    MarkCollections mark_collections;
   };
   explicit BulkRole(const Sources& sources);
 

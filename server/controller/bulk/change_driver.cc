@@ -6,7 +6,9 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "proto/types/cluster_identity.h"
+#include "proto/types/error_rules.h"
 #include "server/cluster/jobs/output_targets.h"
+#include "server/controller/bulk/changed_collections.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
@@ -16,6 +18,7 @@ namespace {
 constexpr Duration kLockTimeMax = milliseconds(3'000);
 // Between two attempts while a shard is between two groups.
 constexpr Duration kReopenDelay = milliseconds(50);
+constexpr Duration kMarkRetryDelay = milliseconds(100);
 // The client need not call again after it has requested the commit.
 constexpr Duration kCommitTimeoutMin = std::chrono::seconds(60);
 
@@ -79,6 +82,8 @@ void ChangeDriver::StartPhase(bool was_staging) {
   sender_ = std::make_unique<StepSender>(context_->loop, context_->caller);
   proposing_ = false;
   reopen_at_.reset();
+  mark_again_.reset();
+  phase_.Renew();
   opened_.Clear();
   prepared_rows_ = 0;
   highest_ = prepared_at_ = Timestamp();
@@ -167,13 +172,26 @@ void ChangeDriver::CheckQuotas(bool was_staging) {
     problem_.clear();
     if (absl::IsNotFound(fits)) return Reopen();
     if (!fits.ok()) return Cancel(std::string(fits.message()));
-    was_staging&& record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
+    if (!was_staging) return Prepare();
+    // Queries then see the mark as soon as the change. If this fails, Publish still sets it.
+    Mark(CollectionsChangedBy(record()).markable_before, [this](const absl::Status&) {
+      record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
+    });
   };
   quota_check_ = context_->quotas->CheckCommit(record(), lock);
   if (quota_check_ == nullptr) return lock(absl::OkStatus());
   checks_quotas_ = true;
   problem_ = "its effect on a storage quota is being measured";
   if (!was_staging) reopen_at_ = context_->loop->Now() + kLockTimeMax;
+}
+
+void ChangeDriver::Mark(const std::vector<std::string>& prefixes,
+                        std::function<void(const absl::Status&)> then) {
+  if (prefixes.empty() || context_->cluster->identity().version < kServedRecipesClusterVersion)
+    return then(absl::OkStatus());
+  context_->mark_collections(prefixes, phase_.Bind([this, then](const absl::Status& status) {
+    if (!proposing_ && IsCurrent()) then(status);
+  }));
 }
 
 // Repeats the open step, which locks nothing. A group that is electing a leader then delays the
@@ -216,11 +234,23 @@ void ChangeDriver::Commit() {
     if (absl::IsFailedPrecondition(answer.status())) *refused->Add() = part;
   };
   SendAll(OutputStepKind::kCommit, record().parts(), note, [this, refused] {
-    SendAll(OutputStepKind::kDiscard, *refused, nullptr, [this] {
-      BulkCommand command;
-      command.set_published(true);
-      Propose(std::move(command));
-    });
+    SendAll(OutputStepKind::kDiscard, *refused, nullptr, [this] { Publish(); });
+  });
+}
+
+// A repair or the change itself may have deleted the first mark. A new leader repeats this step.
+void ChangeDriver::Publish() {
+  Mark(CollectionsChangedBy(record()).all, [this](const absl::Status& status) {
+    if (!status.ok() && IsRetryable(status)) {
+      problem_ = ToUtf8(absl::StrCat("marking a collection for a repair: ", status.message()));
+      mark_again_ = context_->loop->After(kMarkRetryDelay, [this] {
+        if (IsCurrent()) Publish();
+      });
+      return;
+    }
+    BulkCommand command;
+    command.set_published(true);
+    Propose(std::move(command));
   });
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/cluster/bulk/bulk_machine.h"
@@ -16,6 +17,10 @@
 #include "server/controller/quotas/quota_role.h"
 
 namespace kvd::node {
+
+// Marks the collections with these prefixes as needing a repair, if they have indexes.
+using MarkCollections =
+    std::function<void(const std::vector<std::string>&, std::function<void(const absl::Status&)>)>;
 
 class ChangeDriver {
  public:
@@ -26,6 +31,7 @@ class ChangeDriver {
     const BulkMachine* machine;
     const shardctrler::State* cluster;
     QuotaRole* quotas;
+    MarkCollections mark_collections;
     // Logs a command. Never calls back before it returns.
     std::function<void(const BulkCommand&, std::function<void(const absl::Status&)>)> propose;
     // Called when prepared_at() of a job's output becomes known.
@@ -66,11 +72,15 @@ class ChangeDriver {
   void Open();
   void OnOpened(const BulkPart& target, const Answer& answer);
   void CheckQuotas(bool was_staging);
+  // Continues with `then`, unless the phase ends first.
+  void Mark(const std::vector<std::string>& prefixes,
+            std::function<void(const absl::Status&)> then);
   void Probe();
   void Prepare();
   // Returns false, and ends the phase, if the part has lost its rows or refused the step.
   bool CheckStaged(const BulkPart& part, const Answer& answer);
   void Commit();
+  void Publish();
   void Discard();
   void FindDecision();
 
@@ -99,6 +109,8 @@ class ChangeDriver {
   std::unique_ptr<StepSender> sender_;
   bool proposing_ = false;
   std::optional<MonotonicTime> reopen_at_;
+  std::unique_ptr<Timer> mark_again_;
+  Lifetime phase_;
   BulkCommand::Opened opened_;
   uint64_t prepared_rows_ = 0;
   Timestamp highest_;

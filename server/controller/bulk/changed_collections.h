@@ -1,0 +1,22 @@
+// The collections whose indexes a bulk change may bypass. See docs/internals/collections.md. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/cluster/bulk/bulk_record.h"
+
+namespace kvd::node {
+
+struct ChangedCollections {
+  // The prefixes of possible collections. They need not exist.
+  std::vector<std::string> all;
+  // The ones whose definition and repair mark the change neither locks nor writes.
+  std::vector<std::string> markable_before;
+};
+
+// Finds the collections in whose prefix a range begins or ends, unless the change replaces all
+// their keys or returns them to one timestamp. Requires: the commit was requested.
+ChangedCollections CollectionsChangedBy(const BulkRecord& record);
+
+}  // namespace kvd::node
