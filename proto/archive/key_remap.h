@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "proto/archive/frames.h"
+#include "proto/types/etcd_lock_keys.h"
 #include "proto/types/own_keys.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/table_descriptor.h"
@@ -16,6 +17,13 @@ namespace kvd::backup {
 struct KeyRemap {
   std::string prefix;
   std::string into;
+
+  // Whether a key has the form of a lock's holder or waiter, or of a work item's claim.
+  static bool IsHolder(const std::string& key, const v1::Version& version) {
+    return IsEtcdLockKey(key, version.etcd_lease().id()) ||
+           (version.leased() &&
+            (recipes::NameOfPlace(key, version.value()) || recipes::ItemOfClaim(key)));
+  }
 
   // The backup's keys that are renamed to keys of `range`, or may be.
   std::vector<KeyRange> SourcesOf(const KeyRange& range) const {
@@ -38,13 +46,12 @@ struct KeyRemap {
       std::string& key = *(*rows)[i].mutable_key();
       const size_t at = key.starts_with(kDescriptorPrefix) ? kDescriptorPrefix.size() : 0;
       if (IsOwnKey(key) || key.compare(at, prefix.size(), prefix) != 0) continue;
+      const v1::Version& version = (*rows)[i].version();
+      const bool was_holder = IsHolder(key, version);
       key.replace(at, prefix.size(), into);
       if (at != 0 && !range.Contains(key)) continue;
       // Without its lease, the holder of a lock or the claim of an item would never expire.
-      const auto& version = (*rows)[i].version();
-      if (version.leased() &&
-          (recipes::NameOfPlace(key, version.value()) || recipes::ItemOfClaim(key)))
-        (*rows)[i].set_deleted(true);
+      if (was_holder || IsHolder(key, version)) (*rows)[i].set_deleted(true);
       (*rows)[i].mutable_version()->clear_etcd_lease();
       (*rows)[i].mutable_version()->clear_leased();
       rows->SwapElements(i, kept++);

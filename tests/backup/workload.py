@@ -12,7 +12,7 @@ from targets import TICKS_PER_SECOND
 
 HOUR_MS = 3_600_000
 BRIEF_MS = 300
-ETCD_LEASE = 7
+ETCD_LEASE = 0x700  # A key that ends with the ID of its lease would be the holder of a lock.
 # The prefix of each etcd keyspace in kvd's API.
 KEYSPACES = {"default": b".etcd:", "tenant": b".etcd/tenant:"}
 QUERY = "SELECT shop, count(*), sum(qty) FROM sales GROUP BY shop ORDER BY shop"

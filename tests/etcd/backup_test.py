@@ -115,6 +115,32 @@ class Backup(unittest.TestCase):
         output = self.source.ctl("restore", self.directory, "--at", at, "--replace", code=None)
         self.assertIn("warning: .etcd:lock is not restored", output)
 
+    def test_no_restore_revives_a_holder_whatever_the_id_of_its_lease(self):
+        caller, ctl = Caller(self.source.address()), self.source.ctl
+        for chosen in (7, -26, 0):
+            lease = caller.call("Lease.LeaseGrant", ID=chosen, TTL=600).ID
+            caller.call("Lock.Lock", name=b"a/lock%d" % lease, lease=lease)
+            caller.call("Election.Campaign", name=b"a/leader%d" % lease, lease=lease, value=b"me")
+            caller.call("KV.Put", key=b"a/client/%x" % lease, lease=lease)  # as Go's client does
+        caller.call("KV.Put", key=b"a/node/8", lease=7)
+        self.create()
+        ctl("delete", "--prefix", ".etcd:a/")
+        for into, renaming in ((".etcd:a/", []), ("plain/", ["--into", "plain/"])):
+            ctl("restore", self.directory, "--prefix", ".etcd:a/", *renaming)
+            self.assertEqual(ctl("scan", into).split(), [into + "node/8"])
+
+    def test_an_undo_neither_revives_a_holder_nor_removes_one(self):
+        caller = Caller(self.source.address())
+        for lease in (7, 8):
+            caller.call("Lease.LeaseGrant", ID=lease, TTL=600)
+        first = caller.call("Lock.Lock", name=b"lock", lease=7).key
+        to = caller.call("Kv.Get", key=b".etcd:" + first).version.version
+        caller.call("Lock.Unlock", key=first)
+        caller.call("Lock.Lock", name=b"lock", lease=8)
+        self.put("node/9", 8)
+        self.source.ctl("undo", ".etcd:", "--to", to)
+        self.assertEqual(leases(self.source), {"lock/8": 8})
+
     def test_a_slow_restore_keeps_the_lease_alive(self):
         caller, keys = Caller(self.source.address()), 3000
         caller.call("Lease.LeaseGrant", ID=7, TTL=15)
@@ -146,7 +172,7 @@ class Backup(unittest.TestCase):
         for lease in range(-20, 21):
             caller.call("Lease.LeaseGrant", ID=lease or 99, TTL=600)
             for n in range(5):
-                caller.call("KV.Put", key=b"%d/%d" % (n, lease), lease=lease or 99)
+                caller.call("KV.Put", key=b"%d:%d" % (n, lease), lease=lease or 99)
         self.source.ctl("put", "own", "saved")
         self.create()
         with stores.Cluster(1) as target:

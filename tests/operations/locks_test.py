@@ -91,6 +91,14 @@ class Locks(unittest.TestCase):
         for late in ({}, {"restore": {"ended_before": restored_at}}):
             self.assertEqual(caller.code("Kv.Lease", **grant, **late), "FAILED_PRECONDITION")
 
+    def test_a_restore_recognises_a_holder_whose_counter_has_expired(self):
+        backups = self.cluster.home / "long"
+        Holder(self, "long/lock", "--ttl-ms", 600_000)
+        self.ctl("delete", "long/lock#")
+        self.ctl("backup", "create", backups)
+        self.ctl("restore", backups, "--prefix", "long/", "--replace")
+        self.assertEqual(self.ctl("scan", "long/"), "")
+
     def test_clients_that_only_increment_the_counter_are_excluded(self):
         def enqueue(number):
             self.ctl("put", "mixed#", number)

@@ -18,6 +18,7 @@
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
+#include "proto/types/etcd_lock_keys.h"
 #include "proto/types/lease_records.h"
 #include "proto/types/recipe_keys.h"
 #include "proto/types/timestamp.h"
@@ -26,6 +27,15 @@ namespace kvd::backup {
 namespace {
 
 using std::chrono::milliseconds;
+
+// Whether the number that ends the key is about the time of its put, in microseconds.
+bool IsNumberedByClock(std::string_view key, const v1::Version& version) {
+  constexpr uint64_t kSkewMillisMax = 3'600'000;
+  const uint64_t number_ms =
+      recipes::NumberIn("", key.substr(key.size() - recipes::kNumberDigits)).value_or(0) / 1'000;
+  const uint64_t put_ms = MillisOf(Timestamp(version.version()));
+  return std::max(number_ms, put_ms) - std::min(number_ms, put_ms) <= kSkewMillisMax;
+}
 
 class Restoration {
  public:
@@ -237,7 +247,7 @@ class Restoration {
       row.set_deleted(true);
     }
     // A revived holder of an etcd lock could act beside the holders that have followed it.
-    if (IsEtcdLockKey(row)) {
+    if (!row.deleted() && IsEtcdLockKey(row.key(), row.version().etcd_lease().id())) {
       ++result_.ended;
       row.set_deleted(true);
     }
@@ -250,7 +260,7 @@ class Restoration {
     return change_bytes_ < Budget(size_t{64} << 20, 4096) ? absl::OkStatus() : WriteChanges();
   }
 
-  // The numbers of a queue's items must not repeat.
+  // The numbers of a queue's items and of a lock's holders must not repeat.
   absl::Status KeepHigherCounter(Row& row) {
     uint64_t saved = 0, present = 0;
     if (!options_.replace || row.deleted() || !row.key().ends_with('#') ||
@@ -258,8 +268,10 @@ class Restoration {
       return absl::OkStatus();
     auto live = client_->Get(row.key());
     if (live.ok() && live->has_value() && absl::SimpleAtoi((*live)->bytes, &present) &&
-        present > saved)
+        present > saved) {
       row.mutable_version()->set_value((*live)->bytes);
+      row.mutable_version()->set_expires_at((*live)->expires_at);
+    }
     return live.status();
   }
 
@@ -307,6 +319,8 @@ class Restoration {
   // claim of a work item.
   bool IsPlace(const std::string& key, const v1::Version& version) const {
     auto name = recipes::NameOfPlace(key, version.value());
+    // The counter of a lock can expire while the lock is held.
+    if (name && IsNumberedByClock(key, version)) return true;
     if (recipes::ItemOfClaim(key))
       name = std::string_view(key).substr(0, key.size() - recipes::kNumberDigits - 1);
     return name && counters_.contains(recipes::CounterOf(*name));

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "client/tools/backup/source.h"
+#include "proto/types/etcd_keyspace.h"
+#include "proto/types/etcd_lock_keys.h"
 #include "proto/types/lease_records.h"
 
 namespace kvd::history {
@@ -40,6 +42,22 @@ absl::StatusOr<PastLeases::Holder> PastLeases::HolderOf(const std::string& key) 
     alive_[id] = !leases->empty() && leases->front().ttl.count() != 0;
   }
   return Holder{id, alive_[id]};
+}
+
+absl::StatusOr<bool> PastLeases::IsEtcdLock(std::string_view key, const KeyState& state) const {
+  if (!state.leased || !IsInEtcdRegion(key) || !LeaseInEtcdLockKey(key)) return false;
+  backup::Manifest snapshot;
+  snapshot.set_timestamp(state.version);
+  int64_t lease = 0;
+  auto take = [&lease](const backup::Rows& page, const std::optional<std::string>& /*resume*/) {
+    for (const backup::Row& row : page.rows()) lease = row.version().etcd_lease().id();
+    return absl::OkStatus();
+  };
+  absl::Status read =
+      backup::FetchKeys(stores_, snapshot, {std::string(key), std::string(key) + '\0'}, take);
+  if (read.ok()) return IsEtcdLockKey(key, lease);
+  if (absl::IsPermissionDenied(read)) return true;
+  return read;
 }
 
 }  // namespace kvd::history

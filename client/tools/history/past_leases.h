@@ -7,6 +7,7 @@
 #include <string>
 
 #include "client/lib/connection/any_store.h"
+#include "client/tools/history/range_comparison.h"
 #include "kvd/client.h"
 
 namespace kvd::history {
@@ -25,6 +26,9 @@ class PastLeases {
 
   // Requires: the key had a lease at the timestamp. The first call reads the records of all leases.
   absl::StatusOr<Holder> HolderOf(const std::string& key);
+  // Whether a version of a key is a holder or waiter of etcd's locks and elections. If the user may
+  // not look up its lease, the form of the key decides.
+  absl::StatusOr<bool> IsEtcdLock(std::string_view key, const KeyState& state) const;
 
  private:
   struct Record {

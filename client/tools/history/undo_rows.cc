@@ -43,7 +43,13 @@ absl::Status UndoRows::RevertLeased(const ChangedKey& changed) {
 }
 
 absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const backup::AddRow& add) {
-  switch (UndoActionFor(changed, now)) {
+  UndoAction action = UndoActionFor(changed, now);
+  if (changed.after && action != UndoAction::kNone && action != UndoAction::kKeepLater) {
+    absl::StatusOr<bool> holds_lock = leases_->IsEtcdLock(changed.key, *changed.after);
+    if (!holds_lock.ok()) return holds_lock.status();
+    if (*holds_lock) action = UndoAction::kKeepLock;
+  }
+  switch (action) {
     case UndoAction::kNone: break;
     case UndoAction::kKeepLater:
       counts_.Skip(changed.key, "it was written again after --until");

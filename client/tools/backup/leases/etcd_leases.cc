@@ -5,7 +5,6 @@
 #include <future>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "client/tools/etcd_import/generic_call.h"
 #include "etcd/import.pb.h"
 #include "etcd/kv.pb.h"
@@ -54,14 +53,6 @@ absl::Status EtcdLeases::Call(std::string_view keyspace, const std::string& meth
     return grpc::Status(grpc::StatusCode::UNAVAILABLE, "it runs without --etcd-listen");
   };
   return stores_->Try(attempt, stores_->Deadline());
-}
-
-bool IsEtcdLockKey(const Row& row) {
-  // Locks use generated IDs. An ordinary key may end with a small ID that its client has chosen.
-  constexpr int64_t kGeneratedIdMin = int64_t{1} << 32;
-  int64_t lease = row.version().etcd_lease().id();
-  return !row.deleted() && lease >= kGeneratedIdMin &&
-         row.key().ends_with(absl::StrCat("/", absl::Hex(lease)));
 }
 
 absl::Status EtcdLeases::RaiseRevision(const std::string& keyspace, uint64_t now) const {

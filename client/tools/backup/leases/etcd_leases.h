@@ -49,8 +49,4 @@ class EtcdLeases {
   Held held_;
 };
 
-// Whether the row is a holder or waiter of etcd's locks and elections, whose key ends with the ID
-// of its lease.
-bool IsEtcdLockKey(const Row& row);
-
 }  // namespace kvd::backup
