@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/atomic/keyspace_growth.h"
+#include "client/tools/history/revived_items.h"
 #include "client/tools/history/undo_collections.h"
 #include "client/tools/history/undo_rule.h"
 #include "client/tools/history/undo_tables.h"
@@ -87,16 +88,20 @@ class Reversion {
     now_ = std::max(now_, comparison.until());
     now_read_at_ = std::chrono::steady_clock::now();
     RevertedCollections collections(&options_);
+    RevivedItems revived(client_, options_.range, options_.to);
     absl::Status compared = comparison.ForEach([&](const ChangedKey& changed) {
       absl::Status status =
           backup::CheckNotCancelled(result_.first_write == 0 ? options_.cancel : nullptr);
+      if (status.ok()) status = revived.Note(changed, now_);
       if (!status.ok() || kept_descriptors_.contains(changed.key)) return status;
       absl::StatusOr<bool> misdirected = ClaimsReplacedItem(changed, comparison.until());
       if (!misdirected.ok()) return misdirected.status();
       collections.Note(changed, now_);
       return *misdirected ? rows->Delete(changed.key, add) : rows->Revert(changed, now_, add);
     });
-    if (!compared.ok()) return compared;
+    absl::StatusOr<uint64_t> items = compared.ok() ? revived.Count() : compared;
+    if (!items.ok()) return items.status();
+    rows->AddRevivedItems(*items);
     return collections.CheckUnmixed(client_, &reader_, reverted_, comparison.until());
   }
 

@@ -15,6 +15,7 @@ void UndoCounts::Add(const UndoCounts& other) {
   written += other.written;
   deleted += other.deleted;
   skipped += other.skipped;
+  revived_items += other.revived_items;
   for (const SkippedKey& key : other.first_skipped) {
     if (first_skipped.size() < kNamedMax) first_skipped.push_back(key);
   }

@@ -28,6 +28,7 @@ struct UndoCounts {
   uint64_t written = 0;
   uint64_t deleted = 0;
   uint64_t skipped = 0;
+  uint64_t revived_items = 0;             // of the written keys: see RevivedItems
   std::vector<SkippedKey> first_skipped;  // at most kNamedMax
 };
 
@@ -54,6 +55,8 @@ class UndoRows {
     ++counts_.deleted;
     return add({.key = key, .deletes = true});
   }
+
+  void AddRevivedItems(uint64_t items) { counts_.revived_items += items; }
 
   // Without the single puts.
   const UndoCounts& counts() const { return counts_; }
