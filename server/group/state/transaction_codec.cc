@@ -7,6 +7,9 @@
 namespace kvd::shard {
 namespace {
 
+// In the byte of a step's kind.
+constexpr uint8_t kHasDrainedQueues = 0x80;
+
 void EncodePlaces(Writer& w, const std::vector<uint32_t>& places) {
   w.Varint(places.size());
   for (uint32_t place : places) w.Varint(place);
@@ -109,9 +112,11 @@ std::vector<OperationResult> DecodeResults(Reader& r) {
 }
 
 void EncodeTransactionStep(Writer& w, const TransactionStep& step) {
-  w.Byte(static_cast<uint8_t>(step.kind));
+  const bool drains = !step.drained_queues.empty();
+  w.Byte(static_cast<uint8_t>(step.kind) | (drains ? kHasDrainedQueues : 0));
   w.Fixed64(step.run);
   w.Bytes(step.key);
+  if (drains) EncodeKeys(w, step.drained_queues);
   switch (step.kind) {
     case TransactionStepKind::kPrepare:
     case TransactionStepKind::kSettle: break;
@@ -136,9 +141,11 @@ void EncodeTransactionStep(Writer& w, const TransactionStep& step) {
 }
 
 bool DecodeTransactionStep(Reader& r, TransactionStep* step) {
-  step->kind = static_cast<TransactionStepKind>(r.Byte());
+  const uint8_t kind = r.Byte();
+  step->kind = static_cast<TransactionStepKind>(kind & ~kHasDrainedQueues);
   step->run = r.Fixed64();
   step->key = r.Bytes();
+  if ((kind & kHasDrainedQueues) != 0) step->drained_queues = DecodeKeys(r);
   switch (step->kind) {
     case TransactionStepKind::kPrepare:
     case TransactionStepKind::kSettle: return r.ok() && step->run != 0;

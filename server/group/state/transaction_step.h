@@ -75,6 +75,10 @@ struct TransactionStep {
   // The primary; kResolve: a key of the part. If the group does not serve it, another one is meant.
   std::string key;
 
+  // kPrepare, kDecide: the queues from which the whole write removes items, for the check of quotas
+  // (quota_exemptions.h). From cluster version 23 on.
+  std::vector<std::string> drained_queues;
+
   // kDecide. The other groups' votes as one, over all conditions and operations of the write; and
   // which of those are this group's, by their places in the write.
   Term term;

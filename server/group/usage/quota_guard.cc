@@ -1,88 +1,56 @@
 #include "server/group/usage/quota_guard.h"
 
-#include <algorithm>
-
 #include "kvd/internal/v1/etcd.pb.h"
 #include "proto/types/error.h"
-#include "proto/types/recipe_keys.h"
 #include "server/group/etcd/errors.h"
+#include "server/group/usage/quota_exemptions.h"
 
 namespace kvd::shard {
 namespace {
 
-// The workers of a queue must claim its items before they can delete them. A claim may come with
-// the records of its lease, a count of attempts and the deletion of its waiter.
-bool IsQueueClaim(const Command& command) {
-  constexpr size_t kClaimOperationsMax = 5, kClaimBytesMax = 256;
-  const std::vector<Operation>& all = command.operations;
-  return all.size() <= kClaimOperationsMax && command.otherwise.empty() &&
-         std::ranges::any_of(
-             all, [](const Operation& op) { return op.leased && recipes::ItemOfClaim(op.key); }) &&
-         std::ranges::all_of(all,
-                             [](const Operation& op) { return op.value.size() <= kClaimBytesMax; });
-}
-
-// A failed or delayed item moves to a new key, and workers take no other item until it has moved.
-bool MovesQueueItem(const Command& command) {
-  constexpr size_t kMoveOperationsMax = 12;
-  bool removes = false;
-  for (const Operation& op : command.operations) {
-    std::string_view stem(op.key.data(),
-                          op.key.size() - std::min(op.key.size(), recipes::kNumberDigits));
-    bool numbered = recipes::NumberIn(stem, op.key).has_value();
-    if (!numbered && !op.key.ends_with('#')) return false;
-    removes = removes || (numbered && op.type == Operation::Type::kDelete &&
-                          (stem.ends_with('!') || stem.ends_with("/@")));
-  }
-  return removes && command.operations.size() <= kMoveOperationsMax && command.otherwise.empty();
-}
-
-// Setting a TTL, and dropping an index of a collection, must write before they can free space.
-bool PreparesDeletes(const Command& command) {
-  constexpr size_t kDefinitionBytesMax = 64 << 10;
-  return command.otherwise.empty() &&
-         std::ranges::all_of(command.operations, [](const Operation& op) {
-           return op.type == Operation::Type::kDelete ||
-                  (op.type == Operation::Type::kSetTtl && op.ttl_ms != 0) ||
-                  (op.key.ends_with("/.collection") && op.value.size() <= kDefinitionBytesMax);
-         });
-}
-
-// The space that such writes free is unknown, so they are admitted only up to twice the quota.
-bool FitsDoubledQuotas(const UsageMap& map, const Command& command) {
-  auto fits = [](const QuotaAccount* account) {
-    QuotaAccount doubled = *account;
-    doubled.quota.bytes *= 2;
-    return doubled.CheckWrite().ok();
-  };
-  return std::ranges::all_of(command.operations, [&](const Operation& op) {
-    return std::ranges::all_of(map.AccountsOf(op.key), fits);
-  });
+// The space that an exempt write frees is unknown, so it is admitted only up to twice the limits.
+absl::Status CheckDoubled(QuotaAccount account, const absl::Status& refusal) {
+  account.quota.bytes *= 2;
+  account.quota.history_bytes *= 2;
+  absl::Status status = account.CheckWrite();
+  return status.ok() || ReasonOf(status) == ErrorReason::kBusy ? status : refusal;
 }
 
 }  // namespace
 
 absl::Status QuotaGuard::CheckCommand(const Command& command) const {
-  absl::Status status;
-  if (IsQueueClaim(command)) return status;
-  for (const auto* operations : {&command.operations, &command.otherwise}) {
-    for (const Operation& op : *operations) {
-      if (status.ok() && op.type != Operation::Type::kDelete) status = CheckPut(op.key);
-    }
-  }
-  if (!status.ok() && (MovesQueueItem(command) || PreparesDeletes(command)) &&
-      FitsDoubledQuotas(map_, command))
-    return absl::OkStatus();
+  const std::vector<std::string>& of_write = command.transaction->drained_queues;
+  absl::Status status = CheckOperations(
+      command.operations, of_write.empty() ? DrainedQueues(command.operations) : of_write);
+  if (status.ok()) status = CheckOperations(command.otherwise, /*drained=*/{});
   for (const CheckedBlock& block : command.output->blocks) status.Update(CheckBlock(block));
   if (command.kind != CommandKind::kEtcd) return status;
-  etcd::ForEachPutKey(*command.etcd, [&](std::string_view key) { status.Update(CheckPut(key)); });
+  etcd::ForEachPutKey(*command.etcd, [&](std::string_view key) {
+    status.Update(CheckPut(key, [](std::string_view /*prefix*/) { return false; }));
+  });
   bool refused = !status.ok() && ReasonOf(status) != ErrorReason::kBusy;
   return refused && !command.etcd->has_load() ? etcd::NoSpace() : status;
 }
 
-absl::Status QuotaGuard::CheckPut(std::string_view key) const {
+absl::Status QuotaGuard::CheckOperations(const std::vector<Operation>& operations,
+                                         const std::vector<std::string>& drained) const {
+  for (const Operation& op : operations) {
+    if (op.type == Operation::Type::kDelete || IsPartOfClaim(op)) continue;
+    absl::Status status = CheckPut(
+        op.key, [&](std::string_view prefix) { return MayExceedQuota(op, drained, prefix); });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status QuotaGuard::CheckPut(std::string_view key,
+                                  absl::FunctionRef<bool(std::string_view)> may_exceed) const {
   absl::Status status;
-  for (const QuotaAccount* account : map_.AccountsOf(key)) status.Update(account->CheckWrite());
+  for (const QuotaAccount* account : map_.AccountsOf(key)) {
+    absl::Status fits = account->CheckWrite();
+    if (!fits.ok() && may_exceed(account->quota.prefix)) fits = CheckDoubled(*account, fits);
+    status.Update(fits);
+  }
   if (!status.ok() && ReasonOf(status) == ErrorReason::kBusy && map_.on_due) map_.on_due();
   return status;
 }

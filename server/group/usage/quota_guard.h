@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "server/group/state/command.h"
 #include "server/group/usage/usage_map.h"
 
@@ -38,7 +39,12 @@ class QuotaGuard {
   };
 
   absl::Status CheckCommand(const Command& command) const;
-  absl::Status CheckPut(std::string_view key) const;
+  // `drained`: see MayExceedQuota.
+  absl::Status CheckOperations(const std::vector<Operation>& operations,
+                               const std::vector<std::string>& drained) const;
+  // `may_exceed` receives the prefix of a quota that is full.
+  absl::Status CheckPut(std::string_view key,
+                        absl::FunctionRef<bool(std::string_view)> may_exceed) const;
   absl::Status CheckBlock(const CheckedBlock& block) const;
 
   UsageMap& map_;

@@ -9,9 +9,11 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/backoff.h"
 #include "proto/items/reservation.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "proto/types/error_rules.h"
 #include "server/group/state/transaction_codec.h"
+#include "server/group/usage/quota_exemptions.h"
 
 namespace kvd::service {
 
@@ -71,7 +73,14 @@ struct Transactions::Run {
   shard::TransactionVote vote;
   size_t missing = 0;  // votes
   bool deciding = false;
+  std::vector<std::string> drained_queues;  // see TransactionStep
   std::unique_ptr<Timer> timer;
+
+  Command StepFor(const WritePart& part, TransactionStepKind kind) const {
+    Command step = part.Of(write, kind, id);
+    step.transaction->drained_queues = drained_queues;
+    return step;
+  }
 };
 
 Transactions::~Transactions() {
@@ -147,6 +156,8 @@ void Transactions::Start(const RunPtr& run) {
   bool ordered = run->locks_own || run->others.size() == 1;
   run->id = (loop_->random().Next() | 3) - (ordered ? 1 : 0);
   open_.insert(run->id);
+  if (group->cluster_version() >= kServedRecipesClusterVersion)
+    run->drained_queues = shard::DrainedQueues(run->write.operations);
   run->missing = run->others.size();
   run->sent = 0;
   Advance(run);
@@ -218,7 +229,7 @@ void Transactions::Advance(const RunPtr& run) {
   while (run->id == id && run->sent < end) {
     size_t index = run->sent++;
     const WritePart& part = run->others[index];
-    send_(part.key, part.Of(run->write, TransactionStepKind::kPrepare, id), reservation,
+    send_(part.key, run->StepFor(part, TransactionStepKind::kPrepare), reservation,
           lifetime_.Bind([this, run, id, index](const auto& answer) {
             if (run->id == id && run->missing > 0) OnVote(run, run->others[index], answer);
           }));
@@ -248,7 +259,7 @@ void Transactions::OnVote(const RunPtr& run, const WritePart& part,
 void Transactions::Decide(const RunPtr& run) {
   shard::DataGroup* group = router_->To(run->group).here;
   if (group == nullptr) return GiveUp(run, NotLeaderError(run->group, StoreId(), ""));
-  Command command = run->own.Of(run->write, TransactionStepKind::kDecide, run->id);
+  Command command = run->StepFor(run->own, TransactionStepKind::kDecide);
   command.timestamp = run->vote.prepared + 1;
   shard::TransactionStep& step = *command.transaction;
   step.term = run->term;
