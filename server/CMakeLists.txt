@@ -218,8 +218,8 @@ kvd_folder(grpc/transport
 # kvd's gRPC services.
 kvd_folder(grpc
   DEPS kvd_proto_network_grpc kvd_server_grpc_transport kvd_server_node
-  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables kvd_server_controller_bulk
-               kvd_server_controller_standby)
+  PRIVATE_DEPS kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_sql_binder kvd_mapreduce_tables
+               kvd_server_controller_bulk kvd_server_controller_standby)
 
 # The gRPC services of backups.
 kvd_folder(grpc/backup DEPS kvd_server_grpc_transport kvd_server_node PRIVATE_DEPS kvd_server_cluster_standby)

@@ -109,6 +109,12 @@ bool ReadsByDescriptor(const JobSpec& spec) {
   return (MapsWith(spec, "fields") || MapsWith(spec, "select")) && !NamesFormat(spec, "");
 }
 
+bool ReadsOnlyRecords(const JobSpec& spec) {
+  if (spec.map.kind == CodeKind::kLua) return ReadsByDescriptor(spec);
+  return spec.map.kind == CodeKind::kBuiltin && !MapsWith(spec, "identity") &&
+         !MapsWith(spec, "sizes");
+}
+
 bool CopiesRows(const JobSpec& spec) {
   bool keeps_pairs =
       !spec.reduce || (spec.reduce.kind == CodeKind::kBuiltin && spec.reduce.text == "identity");

@@ -13,6 +13,9 @@ namespace kvd::jobs {
 
 // Whether the map function takes its format and columns from descriptors.
 bool ReadsByDescriptor(const JobSpec& spec);
+// Whether the job reads only the records of an input that is a collection. Other jobs receive its
+// definition and its index entries too: a copy needs them, and a user's code may rely on them.
+bool ReadsOnlyRecords(const JobSpec& spec);
 // Whether the job's output is rows of its input under their own keys.
 bool CopiesRows(const JobSpec& spec);
 

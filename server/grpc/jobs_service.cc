@@ -33,6 +33,12 @@ void JobsService::Start(grpc::ServerCompletionQueue* queue, Gate* gate) {
   AcceptResult();
 }
 
+void JobsService::Prepare(v1::JobSpec* message, const node::JobStore::Done<jobs::JobSpec>& done) {
+  ResolveInputs(message, [this, done](const absl::StatusOr<jobs::JobSpec>& spec) {
+    spec.ok() ? Check(*spec, done) : done(spec.status());
+  });
+}
+
 void JobsService::Check(const jobs::JobSpec& spec,
                         const node::JobStore::Done<jobs::JobSpec>& done) {
   if (spec.query) return CheckQuery(spec, done);
@@ -74,14 +80,13 @@ void JobsService::ReadParts(node::TableRead read,
 // What can be told to be wrong with the code is told before there is a job.
 void JobsService::SubmitJob(v1::SubmitJobRequest* request,
                             const Answer<v1::SubmitJobResponse>& answer) {
-  auto spec = jobs::FromMessage(request->spec());
-  if (!spec.ok()) return answer(spec.status(), nullptr);
   auto wire = std::make_shared<internal::v1::StoreRequest>();
   wire->mutable_submit_job()->Swap(request);
   // Zero is none.
   if (wire->submit_job().nonce() == 0)
     wire->mutable_submit_job()->set_nonce(loop_->random().Next() | 1);
-  Check(*spec, [this, wire, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
+  v1::JobSpec* spec = wire->mutable_submit_job()->mutable_spec();
+  Prepare(spec, [this, wire, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
     if (!checked.ok()) return answer(checked.status(), nullptr);
     if (stopped_) return answer(absl::UnavailableError("the store is stopping"), nullptr);
     node_->caller().ToLeader(shardctrler::kControllerGroup, std::move(*wire), kLeaderTimeout,
@@ -94,14 +99,13 @@ void JobsService::SubmitJob(v1::SubmitJobRequest* request,
 
 void JobsService::DryRun(const v1::DryRunRequest& request,
                          const Answer<v1::DryRunResponse>& answer) {
-  auto spec = jobs::FromMessage(request.spec());
-  if (!spec.ok()) return answer(spec.status(), nullptr);
-  if (spec->query) {
+  if (request.spec().has_query()) {
     return answer(absl::InvalidArgumentError("a query has no dry run: use EXPLAIN or LIMIT"),
                   nullptr);
   }
   uint32_t records = request.records();
-  Check(*spec, [this, records, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
+  auto spec = std::make_shared<v1::JobSpec>(request.spec());
+  Prepare(spec.get(), [this, spec, records, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
     if (!checked.ok()) return answer(checked.status(), nullptr);
     store_->DryRun(*checked, records, [answer](absl::StatusOr<v1::DryRunResponse> run) {
       if (!run.ok()) return answer(run.status(), nullptr);

@@ -28,6 +28,11 @@ class JobsService {
   class ResultStream;  // job_streams.cc
 
   node::GroupCaller* caller() const { return &node_->caller(); }
+  // Changes each input that is a collection to its records, if the job reads only those, and gives
+  // the resulting spec. `message` must live until `done` is called.
+  void ResolveInputs(v1::JobSpec* message, const node::JobStore::Done<jobs::JobSpec>& done);
+  // ResolveInputs, followed by Check.
+  void Prepare(v1::JobSpec* message, const node::JobStore::Done<jobs::JobSpec>& done);
   // Checks the job's code against the present descriptors of its input. Gives the spec with them.
   void Check(const jobs::JobSpec& spec, const node::JobStore::Done<jobs::JobSpec>& done);
   // Binds a query to the present descriptors of its input.

@@ -13,6 +13,7 @@
 #include "client/tools/file_import/json.h"
 #include "client/tools/tables/descriptors.h"
 #include "client/tools/types/cell_rules.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/csv.h"
 
 namespace kvd::kvctl {
@@ -73,10 +74,28 @@ absl::StatusOr<std::string> ValueLine(const RowExport& args, const std::string& 
   return files::JsonLine(value) + "\n";
 }
 
+// Restricts a scan of a collection's prefix to the records.
+ScanOptions WithoutCollectionKeys(Client* client, ScanOptions scan) {
+  const std::string prefix = scan.start;
+  const std::string definition = prefix + ".collection";
+  if (!prefix.ends_with('/') || scan.end != PrefixEnd(prefix) || definition.size() > kKeyBytesMax ||
+      !OrFail(client->Get(definition, scan.read)))
+    return scan;
+  const TableCatalog catalog =
+      OrFail(tables::ReadCatalog(client, PrefixRange(definition), scan.read.timestamp));
+  if (auto own = catalog.find(prefix); own != catalog.end() && own->second.layout) {
+    throw Failure{absl::FailedPreconditionError(
+        absl::StrCat("the prefix \"", Escape(prefix), "\" is both a table and a collection; \"",
+                     Escape(prefix), "r/\" has the records"))};
+  }
+  return scan.WithPrefix(prefix + "r/");
+}
+
 }  // namespace
 
-void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan) {
+void ExportRows(Context& context, const RowExport& args, const ScanOptions& all_keys) {
   Client* client = OrFail(context.client());
+  const ScanOptions scan = WithoutCollectionKeys(client, all_keys);
   // The file stays as it is until there is an answer.
   auto [scanner, more] = tables::ScanTable(client, scan);
   OrFail(scanner->status());

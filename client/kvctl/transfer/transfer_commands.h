@@ -23,8 +23,9 @@ struct RowExport {
   std::string prefix;
   bool verbatim = false;
 };
-// tables/export_rows.cc: the values of a scan, without their keys.
-void ExportRows(Context& context, const RowExport& args, const ScanOptions& scan);
+// tables/export_rows.cc: the values of a scan, without their keys. Of a collection's prefix, only
+// the records are written.
+void ExportRows(Context& context, const RowExport& args, const ScanOptions& all_keys);
 
 // export_command.cc
 void AddExportCommand(CLI::App& app, Context& context);
