@@ -1,4 +1,5 @@
 """No work item is lost when a queue's keys go back in time."""
+import json
 import re
 
 import pytest
@@ -44,6 +45,26 @@ def test_the_printed_undo_brings_back_items_beside_later_ones(db, kvctl, in_tran
     kvctl(*undo.split())
     queue.push("last")
     assert drain(queue) == [b"a", b"b", b"c", b"new", b"last"]
+
+
+def test_an_undo_counts_the_items_that_it_revives(db, kvctl):
+    queue = db.queue("payouts/due")
+    queue.push("retried twice")
+    queue.take(wait=30).retry(delay=0)
+    for value in ("done", "done", "retried", "untouched"):
+        queue.push(value)
+    delayed = queue.push("cancelled", delay=600)
+    to = db.put("payouts/log/1800000000000000", "not an item")
+    for _ in range(4):
+        work = queue.take(wait=30)
+        work.done() if work.value == b"done" else work.retry(delay=600)
+    assert queue.cancel(delayed)
+    db.delete("payouts/log/1800000000000000")
+    undo = ("undo", "payouts/", "--to", to)
+    assert json.loads(kvctl("-o", "json", *undo, "--dry-run"))["revived_items"] == 3
+    assert "items revived: 3; nothing was changed" in kvctl(*undo, "--dry-run")
+    assert "items revived: 3" in kvctl(*undo)
+    assert "revived" not in kvctl(*undo)
 
 
 def test_a_restore_revives_no_claim_and_repeats_no_number(db, kvctl, tmp_path):

@@ -62,6 +62,7 @@ void ShowUndo(const Context& context, const UndoArgs& args, const history::UndoR
   if (context.json()) {
     std::cout << "{\"written\": " << counts.written << ", \"deleted\": " << counts.deleted
               << ", \"skipped\": " << counts.skipped << ", \"descriptors\": " << result.descriptors
+              << ", \"revived_items\": " << counts.revived_items
               << ", \"dry_run\": " << (args.dry_run ? "true" : "false") << ", "
               << JsonNumber("to", args.to) << ", " << JsonNumber("version", result.first_write)
               << "}\n";
@@ -70,6 +71,8 @@ void ShowUndo(const Context& context, const UndoArgs& args, const history::UndoR
   std::cout << (args.dry_run ? "dry run: " : "OK ") << counts.written << " written, "
             << counts.deleted << " deleted, " << counts.skipped << " skipped";
   if (result.descriptors != 0) std::cout << "; table descriptors: " << result.descriptors;
+  if (counts.revived_items != 0)
+    std::cout << "; finished or deleted queue items revived: " << counts.revived_items;
   std::cout << (args.dry_run ? "; nothing was changed\n" : "\n");
 }
 
