@@ -104,8 +104,9 @@ void RecipeService::EndWaits(GroupId group) {
 }
 
 bool RecipeService::Concerns(const RequestItem& write) const {
-  return cluster_version() >= kServedRecipesClusterVersion &&
-         (RestartedCounter(write.batch()) != nullptr || !BypassedCollections(write).empty());
+  // A store that has just started may not know yet that counters expire.
+  return RestartedCounter(write.batch()) != nullptr ||
+         (cluster_version() >= kServedRecipesClusterVersion && !BypassedCollections(write).empty());
 }
 
 void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem)> done) {
@@ -117,11 +118,15 @@ void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem
   const std::string* counter = RestartedCounter(call->request().batch());
   if (counter == nullptr) return ExecuteDirectWrite(&parts_->runner, call);
   parts_->runner.Run(
-      call->header().owner(), [call, counter](Transaction& t) { return SeedCounter(t, *counter); },
+      call->header().owner(),
+      [this, call, counter](Transaction& t) { return SeedCounter(parts_->context, t, *counter); },
       [this, call](const Outcome& outcome) {
         if (!outcome.status.ok()) return call->Respond(outcome.status);
-        parts_->context.execute(
-            call->request(), [call](ResponseItem response) { call->Relay(std::move(response)); });
+        RequestItem failing = call->request();
+        PreventRestart(failing.mutable_batch());
+        parts_->context.execute(std::move(failing), [call](ResponseItem response) {
+          call->Relay(std::move(response));
+        });
       });
 }
 

@@ -221,11 +221,11 @@ class QueueWork : public RecipeWork {
     RequestItem length;
     length.mutable_get_queue()->set_name(kQueue);
     v1::GetQueueResponse left;
-    for (int i = 0; i < 60 && (i == 0 || left.taken() + left.delayed() > 0); ++i) {
+    for (int i = 0; i < 60 && (i == 0 || left.taken() > 0); ++i) {
       world_.Elapse(std::chrono::seconds(1));
       left = Insist(length).get_queue();
     }
-    ASSERT_EQ(left.taken() + left.delayed(), 0);
+    ASSERT_EQ(left.taken(), 0);
     RequestItem grant, take;
     grant.mutable_lease()->set_action(v1::LeaseRequest::GRANT);
     grant.mutable_lease()->set_ttl_ms(3'600'000);
@@ -239,7 +239,19 @@ class QueueWork : public RecipeWork {
         EXPECT_TRUE(found.insert(item.value()).second) << item.value() << " exists twice";
       }
     }
-    EXPECT_EQ(found.size(), left.ready());
+    // A wall clock that was ahead has delayed these for longer.
+    RequestItem scan;
+    scan.mutable_scan()->mutable_range()->set_start("q/@");
+    scan.mutable_scan()->mutable_range()->set_end("q/A");
+    for (v1::ScanResponse page; !page.done();) {
+      page = Insist(scan).scan();
+      for (const v1::ScanResponse::Row& row : page.rows()) {
+        const std::string& value = row.version().value();
+        EXPECT_TRUE(found.insert(value.substr(value.find(':') + 1)).second) << value;
+      }
+      scan.mutable_scan()->mutable_range()->set_start(page.resume_key());
+    }
+    EXPECT_EQ(found.size(), left.ready() + left.delayed());
     for (const auto& [value, item] : ledger.items) {
       EXPECT_TRUE(!item.pushed || item.gone || item.may_be_gone || found.contains(value))
           << value << " is lost";

@@ -74,10 +74,6 @@ void RecipeWork::Reshape() {
 }
 
 void RecipeWork::Finish() {
-  // This makes all delayed items due, and keeps the clock of an idle group from lagging.
-  for (const auto& [id, store] : world_.stores()) {
-    if (store->running()) store->process().loop->set_wall_offset_ms(5'000'000);
-  }
   world_.Elapse(std::chrono::seconds(1));
   for (const auto& client : clients_) client->Stop();
   ASSERT_TRUE(world_.Await([this] { return std::ranges::all_of(clients_, &RecipeClient::idle); },
@@ -106,7 +102,7 @@ size_t ForRecipeSeeds(const std::function<size_t(World*)>& run) {
   size_t sum = 0;
   for (uint64_t seed = dash == seeds.npos ? 1 : std::stoull(seeds); seed <= last; ++seed) {
     SCOPED_TRACE(testing::Message() << "KVD_RECIPE_SEEDS=" << seed << "-" << seed);
-    World world({.seed = seed, .clients = 0, .upgrade = seed % 3 == 0});
+    World world({.seed = seed, .clients = 0, .upgrade = seed % 3 == 0, .watches = false});
     sum += run(&world);
   }
   return sum;

@@ -261,8 +261,10 @@ WorldReport World::Run(ExtraWork* extra) {
   ScheduleScan();
   // These clients multiply the duration of a run, and runs without an upgrade cover them.
   if (!options_.upgrade || options_.seed % 13 < 2) StartNewerClients();
-  watches_ = std::make_unique<Watches>(this, &report_, options_.seed, BusyPrefix());
-  watches_->Start();
+  if (options_.watches) {
+    watches_ = std::make_unique<Watches>(this, &report_, options_.seed, BusyPrefix());
+    watches_->Start();
+  }
   if (outputs_) outputs_->Start();
   if (jobs_) jobs_->Start();
   if (bulk_) bulk_->Start();
@@ -291,7 +293,7 @@ WorldReport World::Run(ExtraWork* extra) {
   CheckEndingKeys();
   CheckLeases();
   StopClients();
-  CheckWatches();
+  if (options_.watches) CheckWatches();
   ReadEverything();
   // Something may have been begun at the last moment.
   Settle();

@@ -41,7 +41,8 @@ struct WorldOptions {
   bool bulk = false;       // clients make bulk changes
   // Stores have several loops. They start at the version before batched entries, and are upgraded.
   bool upgrade = false;
-  uint32_t cores = 4;  // of each store; the cluster has a data group for every four
+  bool watches = true;  // clients watch the keys, and read their history
+  uint32_t cores = 4;   // of each store; the cluster has a data group for every four
   // Of another cluster that runs in the same time; null: the world has its own. It outlives the
   // world.
   Scheduler* scheduler = nullptr;
