@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -19,6 +20,7 @@ var (
 	ConditionFailed    = New(FailedPrecondition, "condition failed")
 	HistoryDiscarded   = New(FailedPrecondition, "history discarded")
 	NotFound           = errors.New("kvd: not found")
+	UniqueViolation    = errors.New("kvd: unique violation")
 	Aborted            = errors.New("kvd: aborted")
 	LeaseLost          = New(Aborted, "lease lost")
 	Unauthenticated    = errors.New("kvd: unauthenticated")
@@ -58,6 +60,15 @@ func (e *unknown) Is(target error) bool {
 func Unknown(change string, cause error) error {
 	text := fmt.Sprintf("%s may have been applied (%v)", change, cause)
 	return &unknown{described{OutcomeUnknown, text}, cause}
+}
+
+// Definite converts the error of a change whose outcome does not matter to the caller: it replaces
+// OutcomeUnknown by its cause, and describes the action that has failed.
+func Definite(err error, format string, args ...any) error {
+	if u, ok := err.(*unknown); ok {
+		err = u.cause
+	}
+	return New(err, "%s: %s", fmt.Sprintf(format, args...), strings.TrimPrefix(err.Error(), "kvd: "))
 }
 
 // Ended reports whether the context is cancelled or past its deadline, which its Err shows later.

@@ -6,14 +6,18 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"kvd/internal/errs"
 	pb "kvd/kvdpb"
 )
 
-const probeTimeout = 800 * time.Millisecond
+const (
+	probeTimeout  = 800 * time.Millisecond
+	upgradeNeeded = "locks, queues and collections need at least one store of release 0.5.0 or later"
+)
 
 // route chooses the store for an attempt, and refreshes the map in the background if that is due.
-func (s *Session) route(key string, now time.Time) route {
-	to, locate := s.routing.find(key, now)
+func (s *Session) route(key string, now time.Time, served bool) route {
+	to, locate := s.routing.find(key, now, served)
 	if locate {
 		s.Go(func(ctx context.Context) {
 			var response *pb.LocateResponse
@@ -32,9 +36,28 @@ func (s *Session) route(key string, now time.Time) route {
 func (s *Session) locate(ctx context.Context, store target, request *pb.LocateRequest,
 	timeout time.Duration) (*pb.LocateResponse, *failure) {
 	request.Header = &pb.RequestHeader{ClusterId: s.clusterID.Load()}
-	response, f := s.exchange(ctx, pipelineKey{store, true}, item{fieldLocate, request}, timeout, time.Now().Add(timeout))
+	response, f := s.exchange(ctx, pipelineKey{target: store, urgent: true},
+		item{field: fieldLocate, request: request}, timeout, time.Now().Add(timeout))
 	s.clusterID.CompareAndSwap(0, response.GetLocate().GetHeader().GetClusterId())
 	return response.GetLocate(), f
+}
+
+// avoidOutdated follows the refusal of a served request by a store of an earlier release. It returns
+// an error if all stores of the cluster have refused this call.
+func (s *Session) avoidOutdated(ctx context.Context, r *retries) error {
+	if r.firstRefusal.IsZero() {
+		r.firstRefusal = r.began
+	}
+	if s.routing.noteOutdated(r.route.address); !s.routing.allOutdated(r.firstRefusal) {
+		return nil
+	}
+	response, f := s.locate(ctx, r.store, &pb.LocateRequest{Limit: 1, Stores: true}, r.patience())
+	if f != nil {
+		return s.pause(ctx, r, f)
+	} else if s.routing.noteStores(response); !s.routing.allOutdated(r.firstRefusal) {
+		return nil
+	}
+	return errs.New(errs.FailedPrecondition, "%s, but all stores run earlier releases: upgrade one", upgradeNeeded)
 }
 
 // A probe distinguishes a frozen store from one that has nothing to send.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	pb "kvd/kvdpb"
@@ -18,33 +17,12 @@ const (
 	envelopeBytes   = 1 << 20
 )
 
-// An item replaces pb.PipelineRequest_Item, whose oneof the Protobuf runtime encodes by reflection.
-type item struct {
-	field   protowire.Number
-	request proto.Message
-}
-
-// The fields of PipelineRequest.Item.
-const (
-	fieldID          = 1
-	fieldGet         = 2
-	fieldMultiGet    = 3
-	fieldPut         = 4
-	fieldAppend      = 5
-	fieldDelete      = 6
-	fieldIncrement   = 7
-	fieldDeleteRange = 8
-	fieldBatch       = 9
-	fieldScan        = 11
-	fieldLocate      = 12
-	fieldLease       = 18
-)
-
 // A pipelineKey selects a pipeline. Renewals of leases and probes must not queue behind a burst of
 // the program's requests, so each store has a second pipeline for urgent ones.
 type pipelineKey struct {
 	target
-	urgent bool
+	urgent   bool
+	overflow int // counts the earlier pipelines, which had no capacity for another wait
 }
 
 var exchanges = sync.Pool{New: func() any { return &exchange{done: make(chan struct{}, 1)} }}
@@ -66,6 +44,7 @@ func (s *Session) exchange(ctx context.Context, key pipelineKey, item item,
 		return nil, f
 	}
 	e.field, e.since, e.patience, e.deadline = item.field, time.Now(), patience, deadline
+	e.waits = item.wait > 0
 	p := s.submit(key, e)
 	if p == nil {
 		return nil, errShutDown
@@ -96,13 +75,17 @@ func checkSize(request []byte) *failure {
 func (s *Session) submit(key pipelineKey, e *exchange) *pipeline {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if p := s.pipelines[key]; p != nil && p.submit(e) {
-		return p
+	for ; s.pipelines[key] != nil; key.overflow++ {
+		if accepted, full := s.pipelines[key].submit(e); accepted {
+			return s.pipelines[key]
+		} else if !full {
+			break
+		}
 	}
 	p := newPipeline()
 	p.submit(e)
 	if !s.Go(func(ctx context.Context) {
-		p.run(ctx, &s.connections, key.target)
+		p.run(ctx, s, key.target)
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
 		if s.pipelines[key] == p {

@@ -2,16 +2,19 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"kvd/internal/errs"
 	pb "kvd/kvdpb"
 )
 
-const tokenAgeMax = time.Minute
+const (
+	tokenAgeMax   = time.Minute
+	settleTimeout = 2 * time.Second
+)
 
 // A Response is the response to an item of Kv.Pipeline.
 type Response interface{ GetHeader() *pb.ResponseHeader }
@@ -21,78 +24,16 @@ type urgentKey struct{}
 // Urgent returns a context whose requests do not wait behind the other requests of the session.
 func Urgent(ctx context.Context) context.Context { return context.WithValue(ctx, urgentKey{}, true) }
 
-// An envelope holds the parts of a request in one allocation.
-type envelope struct {
-	item     item
-	header   pb.RequestHeader
-	writer   pb.Writer
-	write    bool
-	atLeader bool // only the leader of the key's group executes it
-}
-
-func wrap(request proto.Message) *envelope {
-	e := &envelope{item: item{request: request}}
-	switch r := request.(type) {
-	case *pb.GetRequest:
-		r.Header, e.item.field = &e.header, fieldGet
-		e.atLeader = r.Read == nil
-		return e
-	case *pb.MultiGetRequest:
-		r.Header, e.item.field = &e.header, fieldMultiGet
-		return e
-	case *pb.ScanRequest:
-		r.Header, e.item.field = &e.header, fieldScan
-		return e
-	case *pb.LeaseRequest:
-		r.Header, e.item.field = &e.header, fieldLease
-		return e
-	case *pb.PutRequest:
-		r.Header, e.item.field = &e.header, fieldPut
-	case *pb.BatchRequest:
-		r.Header, e.item.field = &e.header, fieldBatch
-	case *pb.AppendRequest:
-		r.Header, e.item.field = &e.header, fieldAppend
-	case *pb.DeleteRequest:
-		r.Header, e.item.field = &e.header, fieldDelete
-	case *pb.IncrementRequest:
-		r.Header, e.item.field = &e.header, fieldIncrement
-	case *pb.DeleteRangeRequest:
-		r.Header, e.item.field = &e.header, fieldDeleteRange
-	default:
-		panic(fmt.Sprintf("kvd: %T is not an item of a pipeline", request))
-	}
-	e.write, e.atLeader, e.header.Writer = true, true, &e.writer
-	return e
-}
-
-func unwrap(item *pb.PipelineResponse_Item) any {
-	switch r := item.GetResponse().(type) {
-	case *pb.PipelineResponse_Item_Get:
-		return r.Get
-	case *pb.PipelineResponse_Item_MultiGet:
-		return r.MultiGet
-	case *pb.PipelineResponse_Item_Scan:
-		return r.Scan
-	case *pb.PipelineResponse_Item_Lease:
-		return r.Lease
-	case *pb.PipelineResponse_Item_Write:
-		return r.Write
-	case *pb.PipelineResponse_Item_Batch:
-		return r.Batch
-	case *pb.PipelineResponse_Item_DeleteRange:
-		return r.DeleteRange
-	}
-	return nil
-}
-
 var errWrongResponse = &failure{code: codes.Unknown, lost: true, ambiguous: true,
 	text: "the response type does not match the request"}
 
 // Execute sets the request's header, and sends it to the leader of the key's group. A write that
-// fails was not applied, unless the error is OutcomeUnknown.
+// fails was not applied, unless the error is OutcomeUnknown. The time that the request waits at its
+// store does not count towards any timeout but that of ctx.
 func Execute[R Response](ctx context.Context, s *Session, key string, request proto.Message) (R, error) {
 	var none R
-	e, r, ambiguous := wrap(request), retries{deadline: s.Deadline(ctx)}, false
+	e, ambiguous := wrap(request), false
+	r := retries{deadline: s.Deadline(ctx), served: e.item.isServed()}
 	if e.write {
 		if err := s.identify(ctx, key, r.deadline, &e.writer); err != nil {
 			return none, err
@@ -107,25 +48,45 @@ func Execute[R Response](ctx context.Context, s *Session, key string, request pr
 			f = errWrongResponse
 		}
 		ambiguous = e.write && (f.ambiguous || ambiguous && !f.recorded())
-		if expired := f.detail.GetSessionExpired(); expired != nil && !ambiguous {
+		var err error
+		switch expired := f.detail.GetSessionExpired(); {
+		case expired != nil && !ambiguous:
 			e.writer.Token = expired.FreshToken
 			s.token.Store(expired.FreshToken)
-		} else if !s.redirect(key, r.route, f) || r.attempt > 1 {
-			if err := s.pause(ctx, &r, f); err != nil {
-				return none, outcome(err, ambiguous, "the write")
-			}
+		case r.served && f.unknownItem():
+			err = s.avoidOutdated(ctx, &r)
+		case e.transactional && f.conflict() && !ambiguous:
+			e.writer.Sequence = s.sequence.Add(1) // the store may have recorded the conflict
+			err = s.pause(ctx, &r, f.asBusy())
+		case !s.redirect(key, r.route, f) || r.attempt > 1:
+			err = s.pause(ctx, &r, f)
 		}
+		if err == nil {
+			continue
+		} else if !ambiguous || !e.settles || !errs.Ended(ctx) {
+			return none, outcome(err, ambiguous, "the write")
+		}
+		// A retry ends the wait, and returns the items that the interrupted attempt has claimed.
+		ctx, e.settles, e.waitEnds = context.Background(), false, time.Time{}
+		r.deadline = time.Now().Add(settleTimeout)
 	}
 }
 
 func (s *Session) attempt(ctx context.Context, r *retries, key string,
 	e *envelope) (*pb.PipelineResponse_Item, *failure) {
+	r.wait = 0
 	if f := s.begin(ctx, r, key); f != nil {
 		return nil, f
 	}
 	e.header.ClusterId, e.writer.Attempt = s.clusterID.Load(), r.attempt
-	pipeline := pipelineKey{r.store, ctx.Value(urgentKey{}) != nil}
-	return s.exchange(ctx, pipeline, e.item, r.patience(), r.deadline)
+	e.item.wait = e.remainingWait(r.began)
+	r.wait = e.item.wait
+	pipeline := pipelineKey{target: r.store, urgent: ctx.Value(urgentKey{}) != nil}
+	response, f := s.exchange(ctx, pipeline, e.item, r.patience()+r.wait, r.deadline.Add(r.wait))
+	if f != nil {
+		r.extendDeadline()
+	}
+	return response, f
 }
 
 // identify gives a write the identity that all its attempts share. A store recognises a retry only
@@ -156,10 +117,12 @@ func (s *Session) noteResponse(r *retries, key string, e *envelope, header *pb.R
 	for old := s.token.Load(); old < header.GetToken(); old = s.token.Load() {
 		s.token.CompareAndSwap(old, header.GetToken())
 	}
-	if e.write {
+	if e.write && header.GetToken() != 0 {
 		s.tokenExpires.Store(int64(r.began.Sub(s.began) + tokenAgeMax))
 	}
-	if owner := (route{header.GetLeaderAddress(), header.GetGroupId()}); e.atLeader && owner != r.route {
+	// Below cluster version 23, any store executes a served request, and names no group.
+	owner := route{header.GetLeaderAddress(), header.GetGroupId()}
+	if e.atLeader && owner.group != 0 && owner != r.route {
 		s.routing.noteOwner(key, owner)
 	}
 }

@@ -19,6 +19,7 @@ type failure struct {
 	detail    *pb.ErrorDetail
 	lost      bool // the store has not responded
 	ambiguous bool // the attempt may have been executed
+	ofItem    bool // the store has responded to an item of a pipeline
 	ofLogin   bool // the store has refused the password, so a new login does not help
 }
 
@@ -34,7 +35,7 @@ func (f *failure) parseDetail(encoded []byte) {
 }
 
 func itemFailure(s *pb.Status) *failure {
-	f := &failure{code: codes.Code(s.Code), text: s.Message}
+	f := &failure{code: codes.Code(s.Code), text: s.Message, ofItem: true}
 	if len(s.Details) > 0 {
 		f.parseDetail(s.Details[0].Value)
 	}
@@ -81,7 +82,29 @@ func (f *failure) transient() bool {
 // recorded reports whether the group has stored this error as the result of all attempts.
 func (f *failure) recorded() bool {
 	return f.detail.GetDetail() == nil && !f.ofLogin && (f.code == codes.InvalidArgument ||
-		f.code == codes.FailedPrecondition || f.code == codes.OutOfRange)
+		f.code == codes.FailedPrecondition || f.code == codes.OutOfRange) && !f.unknownItem()
+}
+
+// unknownItem reports whether a store up to release 0.4.0 has not recognised the type of a request.
+func (f *failure) unknownItem() bool {
+	return f.code == codes.InvalidArgument &&
+		(f.text == "request: the item is empty" || f.text == "request: the item holds none")
+}
+
+// conflict reports whether a concurrent operation was in the way. A unique violation has the same
+// detail, with another code.
+func (f *failure) conflict() bool { return f.code == codes.Aborted && f.detail.GetConflict() != nil }
+
+// asBusy returns a transient failure with the same text.
+func (f *failure) asBusy() *failure {
+	return &failure{code: codes.ResourceExhausted, text: f.text,
+		detail: &pb.ErrorDetail{Detail: &pb.ErrorDetail_Busy{Busy: &pb.Busy{}}}}
+}
+
+// StatusError converts an error that is a part of a response, and reports whether it is a Conflict.
+func StatusError(s *pb.Status) (conflict bool, _ error) {
+	f := itemFailure(s)
+	return f.conflict(), f.toError()
 }
 
 func (f *failure) retryAfter() time.Duration {
@@ -92,6 +115,7 @@ func (f *failure) retryAfter() time.Duration {
 var kinds = map[codes.Code]error{
 	codes.InvalidArgument:    errs.InvalidArgument,
 	codes.NotFound:           errs.NotFound,
+	codes.AlreadyExists:      errs.UniqueViolation,
 	codes.PermissionDenied:   errs.PermissionDenied,
 	codes.ResourceExhausted:  errs.QuotaExceeded,
 	codes.FailedPrecondition: errs.FailedPrecondition,
@@ -114,6 +138,8 @@ func (f *failure) toError() error {
 		kind = errs.LimitExceeded
 	case f.detail.GetDiskFull() != nil:
 		kind = errs.DiskFull
+	case f.code == codes.Unimplemented && f.ofItem:
+		kind = errs.FailedPrecondition
 	case f.code == codes.Unimplemented:
 		return errs.New(errs.FailedPrecondition, "the server does not support this call: it is an "+
 			"older version of kvd, or the address is not that of kvd's --listen")

@@ -19,7 +19,7 @@ const (
 	messageBytesMax = 1 << 20
 	windowRequests  = 2048
 	bytesPerRequest = 8 << 10 // a larger request counts as several
-	sweepInterval   = 50 * time.Millisecond
+	waitsMax        = 8192    // a store allows 16,384 requests in flight on a stream
 )
 
 // An exchange is one attempt in a pipeline. Its owner may reuse it after it has received from done.
@@ -31,12 +31,18 @@ type exchange struct {
 	deadline time.Time
 	id       uint64
 	sent     bool
+	waits    bool // the store may delay the response until an event occurs
 	response *pb.PipelineResponse_Item
 	failure  *failure
 	done     chan struct{} // has capacity 1
 }
 
-func (e *exchange) cost() int { return 1 + len(e.request)/bytesPerRequest }
+func (e *exchange) cost() int {
+	if e.waits {
+		return 0 // a window full of waits would block the request that ends them
+	}
+	return 1 + len(e.request)/bytesPerRequest
+}
 
 // A pipeline is one Kv.Pipeline stream. Concurrent requests share messages. They also share one
 // timer, because a timer for each would be a large part of their cost.
@@ -51,25 +57,29 @@ type pipeline struct {
 	inFlight       int    // their cost
 	lowestAnswered uint64 // since the last sweep
 	usedAt         time.Time
+	waits          map[uint64]bool // the waits without a response, including those that were abandoned
+	responded      bool            // since the last sweep
 }
 
 func newPipeline() *pipeline {
 	return &pipeline{wake: make(chan struct{}, 1), pending: map[uint64]*exchange{},
-		lowestAnswered: math.MaxUint64, usedAt: time.Now()}
+		waits: map[uint64]bool{}, lowestAnswered: math.MaxUint64, usedAt: time.Now()}
 }
 
-// submit queues the exchange, unless the pipeline has ended.
-func (p *pipeline) submit(e *exchange) bool {
+// submit queues the exchange, unless the pipeline has ended or is full of waits.
+func (p *pipeline) submit(e *exchange) (accepted, full bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	if p.ended {
-		return false
+	if full = e.waits && len(p.waits) >= waitsMax; full || p.ended {
+		return false, full
+	} else if e.waits {
+		p.waits[p.nextID] = true
 	}
 	e.id, e.sent, p.usedAt = p.nextID, false, e.since
 	p.pending[e.id] = e
 	p.nextID++
 	p.wakeSender()
-	return true
+	return true, false
 }
 
 // abandon completes the exchange if it is still pending.
@@ -89,6 +99,8 @@ func (p *pipeline) complete(e *exchange, response *pb.PipelineResponse_Item, f *
 			p.wakeSender()
 		}
 		p.inFlight -= e.cost()
+	} else {
+		delete(p.waits, e.id)
 	}
 	e.response, e.failure = response, f
 	e.done <- struct{}{}
@@ -102,14 +114,14 @@ func (p *pipeline) wakeSender() {
 }
 
 // run serves the pipeline until it breaks or is idle, and then fails the pending exchanges.
-func (p *pipeline) run(ctx context.Context, pool *connections, to target) {
+func (p *pipeline) run(ctx context.Context, s *Session, to target) {
 	ctx, cancel := context.WithCancel(ctx)
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	defer cancel()
 	helpers.Add(1)
-	go func() { defer helpers.Done(); p.sweepUntilIdle(ctx); cancel() }()
-	f := pool.withStream(ctx, to, pipelineMethod, func(stream grpc.ClientStream) *failure {
+	go func() { defer helpers.Done(); p.sweepUntilIdle(ctx, s, to); cancel() }()
+	f := s.connections.withStream(ctx, to, pipelineMethod, func(stream grpc.ClientStream) *failure {
 		// Writes that wait for the store's headers have a known outcome if the store is frozen.
 		if _, err := stream.Header(); err == nil {
 			helpers.Add(1)
@@ -180,8 +192,11 @@ func (p *pipeline) receive(stream grpc.ClientStream) *failure {
 			return rpcFailure(err)
 		}
 		p.mutex.Lock()
+		p.responded = true
 		for _, item := range message.Items {
-			if item.Id < p.lowestAnswered {
+			if p.waits[item.Id] {
+				delete(p.waits, item.Id)
+			} else if item.Id < p.lowestAnswered {
 				p.lowestAnswered = item.Id
 			}
 			if e := p.pending[item.Id]; e != nil {
@@ -190,37 +205,4 @@ func (p *pipeline) receive(stream grpc.ClientStream) *failure {
 		}
 		p.mutex.Unlock()
 	}
-}
-
-func (p *pipeline) sweepUntilIdle(ctx context.Context) {
-	ticker := time.NewTicker(sweepInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			if p.sweep(time.Now()) {
-				return
-			}
-		}
-	}
-}
-
-// sweep fails the exchanges that have timed out, and reports whether the pipeline has ended.
-func (p *pipeline) sweep(now time.Time) bool {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	for id, e := range p.pending {
-		// The store is still serving earlier requests: a retry would only add to its load.
-		if id > p.lowestAnswered {
-			e.since = now
-		}
-		if now.Sub(e.since) >= e.patience || !now.Before(e.deadline) {
-			p.complete(e, nil, noResponse(e.sent))
-		}
-	}
-	p.lowestAnswered = math.MaxUint64
-	p.ended = p.ended || len(p.pending) == 0 && now.Sub(p.usedAt) >= idleTimeout
-	return p.ended
 }

@@ -28,6 +28,19 @@ type retries struct {
 	store    target
 	logins   int
 	cause    string // the last failure that was not a timeout
+
+	served       bool          // the request needs a store of release 0.5.0
+	firstRefusal time.Time     // the start of the first attempt at an earlier release
+	wait         time.Duration // the time for which the attempt may wait at its store
+}
+
+// extendDeadline adds the time that a failed attempt has spent in its wait.
+func (r *retries) extendDeadline() {
+	waited := time.Since(r.began)
+	if waited > r.wait {
+		waited = r.wait
+	}
+	r.deadline = r.deadline.Add(waited)
 }
 
 // patience grows, so that a slow link or store cannot starve the call.
@@ -42,7 +55,7 @@ func (r *retries) patience() time.Duration {
 func (s *Session) begin(ctx context.Context, r *retries, key string) (f *failure) {
 	r.attempt++
 	r.began = time.Now()
-	r.route = s.route(key, r.began)
+	r.route = s.route(key, r.began, r.served)
 	expired := ctx.Err() != nil || !r.began.Before(r.deadline)
 	if r.route.group == 0 && !expired {
 		// A client whose first call has succeeded must survive the loss of its only configured store.
@@ -64,10 +77,10 @@ func (s *Session) pause(ctx context.Context, r *retries, f *failure) error {
 	} else if !f.transient() {
 		return f.toError()
 	}
-	// Calls with short deadlines must also leave a frozen store, but a call that ends at once says
-	// nothing about its store.
+	// Calls with short deadlines must also leave a frozen store, but a call that ends at once or
+	// during its wait says nothing about its store.
 	timedOut := f.code == codes.DeadlineExceeded || f.code == codes.Canceled
-	if f.detail.GetBusy() == nil && (!timedOut || time.Since(r.began) >= silenceMin) {
+	if f.detail.GetBusy() == nil && (!timedOut || time.Since(r.began) >= silenceMin+r.wait) {
 		s.routing.noteFailure(r.route.address, f.lost)
 	}
 	detail := fmt.Sprintf("attempt %d at %s: %s", r.attempt, r.route.address, f.text)
@@ -75,6 +88,9 @@ func (s *Session) pause(ctx context.Context, r *retries, f *failure) error {
 		r.cause = detail
 	} else if r.cause != "" {
 		detail += "; " + r.cause
+	}
+	if !r.firstRefusal.IsZero() {
+		detail += "; " + upgradeNeeded + ", and some stores run an earlier release"
 	}
 	delay := backoff(r.attempt)
 	if delay < f.retryAfter() {

@@ -11,6 +11,7 @@ import (
 const (
 	avoidFor        = 3 * time.Second
 	refreshInterval = 10 * time.Second
+	outdatedFor     = 5 * time.Second
 	locatePause     = 100 * time.Millisecond
 )
 
@@ -33,12 +34,14 @@ type routing struct {
 	shards     []shard  // sorted and disjoint
 	leaders    map[uint64]string
 	failedAt   map[string]time.Time
-	locating   chan struct{} // closed at the end of the refresh; nil without one
+	outdatedAt map[string]time.Time // the last refusal of a served request
+	locating   chan struct{}        // closed at the end of the refresh; nil without one
 	locatedAt  time.Time
 }
 
 func newRouting(addresses []string) *routing {
-	r := &routing{leaders: map[uint64]string{}, failedAt: map[string]time.Time{}}
+	r := &routing{leaders: map[uint64]string{}, failedAt: map[string]time.Time{},
+		outdatedAt: map[string]time.Time{}}
 	first := Random() % uint64(len(addresses))
 	r.addAddresses(addresses[first:])
 	r.addAddresses(addresses[:first])
@@ -67,8 +70,8 @@ func (r *routing) shardOf(key string) *shard {
 }
 
 // find returns the key's leader, or else the store whose last failure is the oldest. If locate is
-// set, the caller must refresh the map and call noteLocated.
-func (r *routing) find(key string, now time.Time) (to route, locate bool) {
+// set, the caller must refresh the map and call noteLocated. A served request avoids outdated stores.
+func (r *routing) find(key string, now time.Time, served bool) (to route, locate bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	interval := locatePause
@@ -86,7 +89,51 @@ func (r *routing) find(key string, now time.Time) (to route, locate bool) {
 			}
 		}
 	}
+	if served && r.isOutdated(to.address, now) {
+		to.address = r.findUpgraded(now)
+	}
 	return to, locate
+}
+
+func (r *routing) isOutdated(address string, now time.Time) bool {
+	at, refused := r.outdatedAt[address]
+	return refused && now.Sub(at) < outdatedFor
+}
+
+// findUpgraded returns the store whose last failure is the oldest among those that may be upgraded.
+// Without one, it returns the store whose refusal is the oldest.
+func (r *routing) findUpgraded(now time.Time) string {
+	upgraded, oldest := "", r.addresses[0]
+	for _, address := range r.addresses {
+		if r.outdatedAt[address].Before(r.outdatedAt[oldest]) {
+			oldest = address
+		}
+		if !r.isOutdated(address, now) && (upgraded == "" || r.failedAt[address].Before(r.failedAt[upgraded])) {
+			upgraded = address
+		}
+	}
+	if upgraded == "" {
+		return oldest
+	}
+	return upgraded
+}
+
+func (r *routing) noteOutdated(address string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.outdatedAt[address] = time.Now()
+}
+
+// allOutdated reports whether every known store has refused a served request since the given time.
+func (r *routing) allOutdated(since time.Time) bool {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, address := range r.addresses {
+		if r.outdatedAt[address].Before(since) {
+			return false
+		}
+	}
+	return true
 }
 
 // discovery returns the end of the first refresh if that may still find a second store, or else nil.
@@ -127,16 +174,23 @@ func (r *routing) noteFailure(address string, lost bool) {
 	}
 }
 
-// noteLocated ends a refresh. The response is nil after a failure.
-func (r *routing) noteLocated(response *pb.LocateResponse) {
+// noteStores replaces the learned addresses, if the response has any.
+func (r *routing) noteStores(response *pb.LocateResponse) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	close(r.locating)
-	r.locating, r.locatedAt = nil, time.Now()
 	if stores := response.GetStoreAddresses(); len(stores) > 0 {
 		r.addresses = r.addresses[:r.configured]
 		r.addAddresses(stores)
 	}
+}
+
+// noteLocated ends a refresh. The response is nil after a failure.
+func (r *routing) noteLocated(response *pb.LocateResponse) {
+	r.noteStores(response)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	close(r.locating)
+	r.locating, r.locatedAt = nil, time.Now()
 	var shards []shard
 	for _, one := range response.GetShards() {
 		shards = append(shards, shard{string(one.Start), string(one.End), one.GroupId})
