@@ -9,6 +9,8 @@ import (
 	pb "kvd/kvdpb"
 )
 
+const defaultLeaseTTL = 10 * time.Second
+
 // LeaseOptions configure a lease.
 type LeaseOptions struct {
 	TTL       time.Duration // from 1 second to 1 day; the default is 10 seconds
@@ -26,6 +28,10 @@ type Lease struct {
 	expiry    *time.Timer
 	ctx       context.Context
 	end       context.CancelFunc
+
+	// These belong to the pool, or to the borrower of the lease.
+	holds     int
+	idleSince time.Time
 }
 
 // Grant creates a lease, and renews it until it is revoked or the client is closed.
@@ -35,7 +41,7 @@ func (c *Client) Grant(ctx context.Context, o LeaseOptions) (*Lease, error) {
 		l.id = session.Random()>>1 | 1 // chosen here, so that a retry grants no second lease
 	}
 	if l.ttl == 0 {
-		l.ttl = 10 * time.Second
+		l.ttl = defaultLeaseTTL
 	}
 	ms, err := millis(l.ttl, "TTL")
 	// Retries may have used up the time for which the lease is certain; granting again renews it.
@@ -133,6 +139,6 @@ func (c *Client) showLeases(ctx context.Context, request *pb.LeaseRequest) (info
 // or a restore. The client checks twice a second, until stop is called. lost must not block.
 func (l *Lease) Guard(key string, version uint64, lost func()) (stop func()) {
 	g := &guard{lease: l, key: key, version: version, lost: lost}
-	l.client.keeper.guards.Store(g, nil)
-	return func() { l.client.keeper.guards.Delete(g) }
+	l.client.keeper.guards.add(g)
+	return func() { l.client.keeper.guards.remove(g) }
 }

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"kvd/internal/session"
 	pb "kvd/kvdpb"
 )
 
@@ -14,22 +13,14 @@ const (
 	renewalTick      = 50 * time.Millisecond
 	renewalTimeout   = 2500 * time.Millisecond
 	renewalLeasesMax = 10_000
-	guardInterval    = 500 * time.Millisecond
-	guardKeysMax     = 256
 	cleanupTimeout   = 5 * time.Second // allows for a second attempt after a frozen store
 )
-
-type guard struct {
-	lease   *Lease
-	key     string
-	version uint64
-	lost    func()
-}
 
 // leaseKeeper renews all leases of a client in shared requests, and checks their guards.
 type leaseKeeper struct {
 	client *Client
-	guards sync.Map // its keys are of type *guard
+	guards guardSet
+	pool   leasePool
 
 	mutex     sync.Mutex
 	leases    map[uint64][]*Lease // a lease can be adopted repeatedly; nil before the first one
@@ -47,6 +38,7 @@ func (k *leaseKeeper) add(lease *Lease) bool {
 		k.leases, k.abandoned = map[uint64][]*Lease{}, map[uint64]bool{}
 		k.repeat(renewalTick, k.renewDue)
 		k.repeat(guardInterval, k.checkGuards)
+		k.repeat(leaseIdleMax/4, k.pool.revokeIdle)
 	}
 	k.leases[lease.id] = append(k.leases[lease.id], lease)
 	return true
@@ -147,32 +139,6 @@ func (k *leaseKeeper) renew(ctx context.Context, leases []*Lease, timeout time.D
 		} else if lease.Alive() {
 			lease.renewedAt.Store(&asked)
 			lease.expiry.Reset(lease.remaining())
-		}
-	}
-}
-
-func (k *leaseKeeper) checkGuards(ctx context.Context) {
-	var guards []*guard
-	k.guards.Range(func(key, _ any) bool {
-		if g := key.(*guard); g.lease.Alive() {
-			guards = append(guards, g)
-		} else {
-			k.guards.Delete(g)
-		}
-		return true
-	})
-	for _, part := range chunks(guards, guardKeysMax) {
-		keys := make([]string, len(part))
-		for i, g := range part {
-			keys[i] = g.key
-		}
-		entries, _ := k.client.GetEntries(session.Urgent(ctx), keys) // the next round retries
-		for i, entry := range entries {
-			if entry == nil || entry.Version != part[i].version {
-				if _, active := k.guards.LoadAndDelete(part[i]); active {
-					part[i].lost()
-				}
-			}
 		}
 	}
 }

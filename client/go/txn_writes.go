@@ -22,6 +22,20 @@ func (b writeBuffer) add(op Op) {
 	}
 }
 
+// modify adds a put that keeps the TTL and the lease, including those of earlier writes to its key.
+func (b writeBuffer) modify(put Op) {
+	earlier := b[put.key]
+	if len(earlier) > 0 && earlier[0].kind.replaces() {
+		put.keepLifetime, put.ttlMs, put.lease = earlier[0].keepLifetime, earlier[0].ttlMs, earlier[0].lease
+	}
+	b.add(put)
+	for _, op := range earlier {
+		if op.kind.changesTTL() {
+			b.add(op)
+		}
+	}
+}
+
 // absorb merges the following modification into op, if that needs no read.
 func (op *Op) absorb(next Op) (merged bool) {
 	switch {
@@ -33,7 +47,9 @@ func (op *Op) absorb(next Op) (merged bool) {
 		return false
 	case op.kind == opDelete:
 	case next.kind == opExtendTTL:
-		if op.ttlMs != 0 {
+		if op.keepLifetime {
+			return false // the result depends on the stored TTL
+		} else if op.ttlMs != 0 {
 			op.ttlMs += next.ttlMs
 		}
 	case op.kind == opPut:
@@ -147,6 +163,7 @@ func (b writeBuffer) resultingPut(key string, reads *snapshot) (result Op, err e
 		switch {
 		case op.kind.replaces():
 			result = op
+			result.keepLifetime = op.keepLifetime && stored != nil
 		case !op.kind.changesTTL():
 			if result.kind == opDelete {
 				result = Op{kind: opPut, key: key, ttlMs: op.ttlMs}
