@@ -2,31 +2,34 @@ package recipes
 
 import (
 	"context"
+	"errors"
 	"math"
-	"strings"
 	"sync"
 	"time"
 
 	"kvd"
 	"kvd/internal/errs"
+	pb "kvd/kvdpb"
 )
 
 // A Lock is a held lock, permit or leadership. It is safe for concurrent use.
 type Lock struct {
 	hold
-	place    *place
+	db       *kvd.Client
+	name     string
+	number   uint64
 	release  sync.Once
 	released error
 }
 
 // Acquire waits for a fair, exclusive lock. ctx applies only to the wait.
 func Acquire(ctx context.Context, db *kvd.Client, name string, o Options) (*Lock, error) {
-	return acquire(ctx, db, name, markExclusive, 1, o)
+	return acquire(ctx, db, name, &pb.AcquireRequest{}, o)
 }
 
 // AcquireShared waits for a lock that excludes only the callers of Acquire.
 func AcquireShared(ctx context.Context, db *kvd.Client, name string, o Options) (*Lock, error) {
-	return acquire(ctx, db, name, markShared, 1, o)
+	return acquire(ctx, db, name, &pb.AcquireRequest{Mode: pb.AcquireRequest_SHARED}, o)
 }
 
 // AcquirePermit waits for one permit of a semaphore. All callers must give the same number.
@@ -34,107 +37,96 @@ func AcquirePermit(ctx context.Context, db *kvd.Client, name string, permits int
 	if err := checkCount("permits", permits, math.MaxInt32-1); err != nil {
 		return nil, err
 	}
-	return acquire(ctx, db, name, markExclusive, permits, o)
+	return acquire(ctx, db, name, &pb.AcquireRequest{Permits: uint64(permits)}, o)
 }
 
-func acquire(ctx context.Context, db *kvd.Client, name, mark string, permits int, o Options) (*Lock, error) {
-	p, err := takePlace(ctx, db, name, mark+o.Owner, o)
-	if err != nil {
+func acquire(ctx context.Context, db *kvd.Client, name string, request *pb.AcquireRequest, o Options) (*Lock, error) {
+	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	own, err := p.awaitTurn(ctx, mark == markShared, permits, waitUntil(o.MaxWait))
-	if err != nil {
-		endLease(p.lease, err)
-		return nil, err
-	}
-	return &Lock{hold: newHold(p.lease, own.Key, own.Version), place: p}, nil
-}
-
-func (p *place) awaitTurn(ctx context.Context, shared bool, permits int, until time.Time) (*kvd.Entry, error) {
-	wanted := selection{reverse: true, values: true}
-	if !shared {
-		wanted.limit = permits + 1
-	}
-	for {
-		places, timestamp, err := p.line.between(0, p.number).read(ctx, p.db, wanted)
+	request.Name, request.Owner = []byte(name), []byte(o.Owner)
+	for until := waitUntil(o.MaxWait); ; {
+		lease, reused, err := borrowLease(db, ctx, o.TTL)
 		if err != nil {
 			return nil, err
-		} else if !p.lease.Alive() || len(places) == 0 || numberOf(places[0]) != p.number {
-			return nil, errs.New(kvd.ErrLeaseLost, "the wait for lock %q has lost its lease", p.name)
 		}
-		var ahead []kvd.Entry
-		for _, other := range places[1:] {
-			if !shared || strings.HasPrefix(string(other.Value), markExclusive) {
-				ahead = append(ahead, other)
-			}
+		lock := &Lock{hold: hold{lease: lease}, db: db, name: name}
+		place, err := lock.awaitTurn(ctx, request, until)
+		if err == nil {
+			return lock.conclude(place)
 		}
-		if len(ahead) < permits {
-			return &places[0], nil
-		}
-		blocker := leaderOf(ahead[len(ahead)-1])
-		if reached(until) {
-			return nil, errs.New(kvd.ErrWaitTimeout, "lock %q is held; ahead is owner %q", p.name, blocker.Owner)
-		}
-		if awaitChange(ctx, p.db, timestamp, nextRead(until), p.line.between(blocker.Number, p.number)); errs.Ended(ctx) {
-			return nil, errs.Interrupted(ctx, "waiting for lock "+p.name)
+		lease.Abandon()
+		if !reused || !errors.Is(err, kvd.ErrNotFound) { // otherwise the lease has ended in the pool
+			return nil, err
 		}
 	}
+}
+
+// awaitTurn returns the last response of the wait. After an error, the lease may have a place.
+func (l *Lock) awaitTurn(ctx context.Context, request *pb.AcquireRequest, until time.Time) (*pb.AcquireResponse, error) {
+	for request.LeaseId, request.Number = l.lease.ID(), 0; ; {
+		request.Wait = nextWait(ctx, until)
+		place, err := execute[*pb.AcquireResponse](ctx, l.db, l.name, request)
+		if err != nil {
+			err = errs.Definite(err, "waiting for lock %q", l.name)
+		}
+		if errors.Is(err, kvd.ErrAborted) || err == nil && !l.lease.Alive() {
+			return nil, errs.New(kvd.ErrLeaseLost, "the wait for lock %q has lost its lease or its place", l.name)
+		} else if err != nil || place.Acquired || isLast(request.Wait, until) {
+			return place, err
+		}
+		request.Number = place.Number
+	}
+}
+
+// conclude returns the lock if the wait was successful, and otherwise leaves the line.
+func (l *Lock) conclude(place *pb.AcquireResponse) (*Lock, error) {
+	l.number, l.version = place.Number, place.Version
+	if place.Acquired {
+		l.begin(l.lease, place.Key, place.Version)
+		return l, nil
+	} else if place.Number == 0 {
+		returnLease(l.lease)
+	} else {
+		_, _ = l.leave() // after a failure, the end of the lease deletes the place
+	}
+	return nil, errs.New(kvd.ErrWaitTimeout, "lock %q is held; ahead is owner %q", l.name, place.Holder)
+}
+
+// leave deletes the place and ends the use of the lease. It tries only while the lease is alive.
+func (l *Lock) leave() (released bool, _ error) {
+	response, err := execute[*pb.ReleaseResponse](l.lease.Context(), l.db, l.name, &pb.ReleaseRequest{
+		Name: []byte(l.name), Number: l.number, Version: l.version, LeaseId: l.lease.ID()})
+	if response.GetReleased() {
+		returnLease(l.lease)
+		return true, nil
+	}
+	l.lease.Abandon()
+	if errors.Is(err, context.Canceled) {
+		return false, errs.New(kvd.ErrTimeout, "timed out: the lease of lock %q has ended during its release", l.name)
+	} else if err != nil {
+		return false, errs.Definite(err, "releasing lock %q", l.name)
+	}
+	return false, nil
 }
 
 // Number returns the fencing number. Each later holder has a higher one.
-func (l *Lock) Number() int64 { return l.place.number }
+func (l *Lock) Number() int64 { return int64(l.number) }
 
 // Release frees the lock, and returns kvd.ErrLeaseLost if it had been lost. After any other error,
-// the lock expires instead. Further calls return the same result.
+// the lock ends with its lease instead. Further calls return the same result.
 func (l *Lock) Release() error {
 	l.release.Do(func() {
-		ctx, cancel := context.WithTimeout(l.ctx, readAgainAfter)
-		defer cancel()
-		entry, err := l.place.db.GetEntry(ctx, l.key)
-		lost := !l.Held() || err == nil && (entry == nil || entry.Version != l.version)
+		held := l.Held()
 		l.end()
-		if l.released = l.lease.Close(); lost {
-			l.released = errs.New(kvd.ErrLeaseLost, "lock %q was lost before its release", l.place.name)
+		if !held {
+			_ = l.lease.Close() // the store may still have the lease, which otherwise expires
+		} else if held, l.released = l.leave(); l.released != nil {
+			return
+		}
+		if !held {
+			l.released = errs.New(kvd.ErrLeaseLost, "lock %q was lost before its release", l.name)
 		}
 	})
 	return l.released
-}
-
-// A Leader is the holder of a lock: a program becomes a candidate by calling Acquire with an Owner.
-// The zero value means that there is no leader.
-type Leader struct {
-	Number int64
-	Owner  string
-}
-
-func leaderOf(place kvd.Entry) Leader {
-	leader := Leader{Number: numberOf(place)}
-	if len(place.Value) > 0 {
-		leader.Owner = string(place.Value[1:])
-	}
-	return leader
-}
-
-// CurrentLeader returns the leader of an election.
-func CurrentLeader(ctx context.Context, db *kvd.Client, name string) (Leader, error) {
-	return AwaitLeader(ctx, db, name, Leader{Number: -1}, NoWait)
-}
-
-// AwaitLeader waits until CurrentLeader differs from known. maxWait is as in Options.
-func AwaitLeader(ctx context.Context, db *kvd.Client, name string, known Leader, maxWait time.Duration) (Leader, error) {
-	if err := checkName(name); err != nil {
-		return Leader{}, err
-	}
-	line, until := seriesOf(name+"/"), waitUntil(maxWait)
-	for {
-		var leader Leader
-		timestamp, err := line.each(ctx, db, selection{limit: 1, values: true},
-			func(place kvd.Entry) { leader = leaderOf(place) })
-		if err != nil || leader != known {
-			return leader, err
-		} else if reached(until) {
-			return leader, errs.New(kvd.ErrWaitTimeout, "the leader of %q has not changed", name)
-		}
-		awaitChange(ctx, db, timestamp, nextRead(until), line)
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"kvd"
 	"kvd/internal/errs"
+	pb "kvd/kvdpb"
 )
 
 const batchMax = 256
@@ -20,8 +21,10 @@ type QueueOptions struct {
 
 // A Queue delivers items at least once, the oldest first. It is safe for concurrent use.
 type Queue struct {
-	queueKeys
-	options QueueOptions
+	db        *kvd.Client
+	name      string
+	nameBytes []byte
+	options   QueueOptions
 }
 
 // NewQueue returns a queue without contacting a store.
@@ -33,11 +36,10 @@ func NewQueue(db *kvd.Client, name string, o QueueOptions) (*Queue, error) {
 	}
 	if o.MaxAttempts == 0 {
 		o.MaxAttempts = 5
+	} else if o.MaxAttempts < 0 {
+		o.MaxAttempts = 0
 	}
-	if o.DeadLetter == "" {
-		o.DeadLetter = name + "/dead"
-	}
-	return &Queue{newQueueKeys(db, name), o}, nil
+	return &Queue{db, name, []byte(name), o}, nil
 }
 
 func checkDelay(delay time.Duration) error {
@@ -48,58 +50,40 @@ func checkDelay(delay time.Duration) error {
 	return nil
 }
 
-// checkItem leaves space for the attempts that precede the value of a delayed item.
-func checkItem(value []byte) error {
-	if limit := kvd.MaxValueBytes - digits - 1; len(value) > limit {
-		return errs.New(kvd.ErrLimitExceeded, "the work item has %d bytes, the limit is %d", len(value), limit)
-	}
-	return nil
+func (q *Queue) retryOptions(delay time.Duration) *pb.RetryOptions {
+	return &pb.RetryOptions{MaxAttempts: uint64(q.options.MaxAttempts), DelayMs: millis(delay),
+		DeadLetter: []byte(q.options.DeadLetter)}
 }
 
 // Push adds an item that is ready after the delay, and returns its ID.
 func (q *Queue) Push(ctx context.Context, value []byte, delay time.Duration) (id string, err error) {
-	if err := checkItem(value); err != nil {
-		return "", err
-	} else if delay == 0 {
-		if id, err = q.pushWithoutConflict(ctx, value); !errors.Is(err, kvd.ErrConditionFailed) {
-			return id, err
-		}
-	}
-	err = q.db.Transact(ctx, func(txn *kvd.Txn) (err error) {
-		id, err = q.PushIn(txn, value, delay)
-		return err
-	})
-	return id, err
+	response, err := q.push(ctx, value, delay, nil)
+	return response.GetId(), err
 }
 
-func (q *Queue) pushWithoutConflict(ctx context.Context, value []byte) (string, error) {
-	number, err := q.incrementCounter(ctx)
-	if err == nil {
-		err = checkNumber(number)
-	}
-	if err != nil {
-		return "", definite(ctx, err, "numbering a work item")
-	}
-	key := q.items.key(number)
-	if _, err = q.db.Put(ctx, key, value, kvd.If(kvd.Absent(key))); errors.Is(err, kvd.ErrPermissionDenied) {
-		_, err = q.db.Put(ctx, key, value) // a producer need not have the permission to read items
-	}
-	return itemID(q.position(key), value), err
-}
-
-// PushIn is Push at the commit of the transaction.
+// PushIn is Push at the commit of the transaction. Pushes do not conflict with each other.
 func (q *Queue) PushIn(txn *kvd.Txn, value []byte, delay time.Duration) (id string, err error) {
-	if err := checkItem(value); err != nil {
-		return "", err
-	}
-	position, err := q.add(txn, value, 0, delay)
+	var response *pb.PushResponse
+	err = followPlan(txn, func(plan *pb.TransactionPlan) (_ *pb.TransactionPlan, err error) {
+		response, err = q.push(txn.Context(), value, delay, plan)
+		return response.GetPlan(), err
+	})
 	if err != nil {
 		return "", err
 	}
-	return itemID(position, value), nil
+	return response.Id, nil
 }
 
-// Take waits for the oldest item and claims it. ctx applies only to the wait.
+func (q *Queue) push(ctx context.Context, value []byte, delay time.Duration, plan *pb.TransactionPlan) (*pb.PushResponse, error) {
+	if err := checkDelay(delay); err != nil {
+		return nil, err
+	}
+	return execute[*pb.PushResponse](ctx, q.db, q.name,
+		&pb.PushRequest{Name: q.nameBytes, Value: value, DelayMs: millis(delay), Plan: plan})
+}
+
+// Take waits for the oldest item and claims it. ctx applies only to the wait. If an item is claimed
+// just as ctx ends, Take still returns it; to find out takes up to 2 seconds during an outage.
 func (q *Queue) Take(ctx context.Context, o Options) (*Work, error) {
 	batch, err := q.TakeBatch(ctx, 1, o)
 	if err != nil {
@@ -114,47 +98,50 @@ func (q *Queue) TakeBatch(ctx context.Context, count int, o Options) ([]*Work, e
 	if err := checkCount("count", count, batchMax); err != nil {
 		return nil, err
 	}
-	c := consumer{queue: q, count: count, options: o, until: waitUntil(o.MaxWait),
-		line: line{db: q.db, waiters: q.waiters}}
-	return c.take(ctx)
+	request := &pb.TakeRequest{Name: q.nameBytes, Count: uint32(count), Owner: []byte(o.Owner),
+		Retry: q.retryOptions(q.options.RetryDelay)}
+	for until := waitUntil(o.MaxWait); ; {
+		lease, reused, err := borrowLease(q.db, ctx, o.TTL)
+		if err != nil {
+			return nil, err
+		}
+		request.LeaseId, request.Wait = lease.ID(), nextWait(ctx, until)
+		response, err := execute[*pb.TakeResponse](ctx, q.db, q.name, request)
+		switch {
+		case len(response.GetItems()) > 0:
+			return newBatch(q, response, lease), nil
+		case errs.Ended(ctx) && (err == nil || errors.Is(err, kvd.ErrOutcomeUnknown)):
+			lease.Abandon()
+			return nil, errs.Interrupted(ctx, "waiting for work in queue "+q.name)
+		case err != nil:
+			lease.Abandon()
+			err = errs.Definite(err, "no work item was taken from queue %q", q.name)
+			// A worker outlives its lease, and a retry that the store has ended without a result.
+			if ended := errors.Is(err, kvd.ErrNotFound) || errors.Is(err, kvd.ErrAborted); !ended || !reused && reached(until) {
+				return nil, err
+			}
+		default:
+			returnLease(lease)
+			if request.Ticket = response.Ticket; isLast(request.Wait, until) {
+				return nil, errs.New(kvd.ErrWaitTimeout, "queue %q has no unclaimed work", q.name)
+			}
+		}
+	}
 }
 
 // Cancel removes a ready or delayed item. It returns false if the item is taken or no longer queued.
 func (q *Queue) Cancel(ctx context.Context, id string) (removed bool, err error) {
-	err = q.db.Transact(ctx, func(txn *kvd.Txn) (err error) {
-		removed, err = q.cancel(txn, id)
-		return err
-	})
-	return removed && err == nil, err
-}
-
-func (q *Queue) view(ctx context.Context, read func(*kvd.Txn) error) error {
-	return q.db.View(ctx, kvd.Range{Start: q.claims.prefix, End: q.delayed.keys().End}, read)
+	response, err := execute[*pb.CancelItemResponse](ctx, q.db, q.name, &pb.CancelItemRequest{Name: q.nameBytes, Id: id})
+	return response.GetRemoved(), err
 }
 
 // QueueLength counts the items of a queue.
 type QueueLength struct{ Ready, Taken, Delayed int }
 
-// Length scans the keys of the items at one timestamp.
+// Length counts the items at one timestamp.
 func (q *Queue) Length(ctx context.Context) (length QueueLength, err error) {
-	count := func(ready bool, other *int) {
-		if ready {
-			other = &length.Ready
-		}
-		*other++
-	}
-	err = q.view(ctx, func(txn *kvd.Txn) error {
-		all, now := selection{at: txn.Timestamp()}, time.Now().UnixMicro()
-		taken, _, err := q.readClaims(ctx, all.at)
-		if err == nil {
-			_, err = q.items.each(ctx, q.db, all, func(e kvd.Entry) { count(!taken[numberOf(e)], &length.Taken) })
-		}
-		if err == nil {
-			_, err = q.delayed.each(ctx, q.db, all, func(e kvd.Entry) { count(numberOf(e) <= now, &length.Delayed) })
-		}
-		return err
-	})
-	return length, err
+	last, _, err := q.read(ctx, 0)
+	return QueueLength{int(last.GetReady()), int(last.GetTaken()), int(last.GetDelayed())}, err
 }
 
 // An Item is a value in a queue.
@@ -163,61 +150,34 @@ type Item struct {
 	Value []byte
 }
 
+func itemOf(message *pb.QueueItem) Item {
+	if message.Value == nil {
+		return Item{message.Id, []byte{}}
+	}
+	return Item{message.Id, message.Value}
+}
+
 // Peek returns up to count of the first ready items, at most 256, without taking them.
 func (q *Queue) Peek(ctx context.Context, count int) ([]Item, error) {
 	if err := checkCount("count", count, batchMax); err != nil {
 		return nil, err
 	}
-	var items []Item
-	err := q.view(ctx, func(txn *kvd.Txn) error {
-		at := txn.Timestamp()
-		ready, _, err := q.readFree(ctx, count, at)
-		if err == nil && len(ready) < count {
-			_, err = q.delayed.between(0, time.Now().UnixMicro()).each(ctx, q.db,
-				selection{limit: count - len(ready), at: at}, func(e kvd.Entry) { ready = append(ready, e) })
-		}
-		if err != nil {
-			return err
-		}
-		found, err := q.load(snapshotReader{ctx, q.db, at}, q.positionsOf(ready)...)
-		for _, one := range found {
-			items = append(items, Item{one.id(), one.value})
-		}
-		return err
-	})
+	_, items, err := q.read(ctx, count)
 	return items, err
 }
 
-// A snapshotReader reads values that may exceed the size of one response.
-type snapshotReader struct {
-	ctx context.Context
-	db  *kvd.Client
-	at  uint64
-}
-
-func (r snapshotReader) GetMany(keys []string) ([][]byte, error) {
-	values, err := r.db.GetMany(r.ctx, keys, kvd.At(r.at))
-	if len(keys) < 2 || !errors.Is(err, kvd.ErrInvalidArgument) {
-		return values, err
+// read returns the last page of GetQueue, and the items of all pages.
+func (q *Queue) read(ctx context.Context, peek int) (_ *pb.GetQueueResponse, items []Item, _ error) {
+	for request := (&pb.GetQueueRequest{Name: q.nameBytes, Peek: uint32(peek)}); ; {
+		response, err := execute[*pb.GetQueueResponse](ctx, q.db, q.name, request)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, message := range response.Items {
+			items = append(items, itemOf(message))
+		}
+		if request.PageToken = response.NextPageToken; request.PageToken == "" {
+			return response, items, nil
+		}
 	}
-	if values, err = r.GetMany(keys[:len(keys)/2]); err != nil {
-		return nil, err
-	}
-	rest, err := r.GetMany(keys[len(keys)/2:])
-	return append(values, rest...), err
-}
-
-func (q *Queue) exhaustedBy(attempts int64) bool {
-	return q.options.MaxAttempts > 0 && attempts >= int64(q.options.MaxAttempts)
-}
-
-// retry moves an item to the end of the queue, or to the dead-letter queue.
-func (q *Queue) retry(txn *kvd.Txn, one item, delay time.Duration) error {
-	if !q.exhaustedBy(one.attempts) {
-		return q.move(txn, one, delay)
-	}
-	q.remove(txn, one)
-	dead := newQueueKeys(q.db, q.options.DeadLetter)
-	_, err := dead.add(txn, one.value, 0, 0)
-	return err
 }

@@ -5,15 +5,17 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"kvd"
-	"kvd/internal/errs"
 )
 
 const (
 	digits          = 16
 	numberMax int64 = 1e16 - 1
 	pageRows        = 1024
+
+	watchPause = 50 * time.Millisecond
 )
 
 // A series is the keys that consist of a prefix and a number, as in recipe_keys.h. The keys of
@@ -22,8 +24,6 @@ type series struct {
 	prefix      string
 	first, last int64
 }
-
-func seriesOf(prefix string) series { return series{prefix, 0, numberMax} }
 
 func (s series) between(first, last int64) series { return series{s.prefix, first, last} }
 
@@ -54,70 +54,50 @@ func (s series) around(key string) kvd.Range {
 	return kvd.SingleKey(key)
 }
 
-func numberOf(member kvd.Entry) int64 {
-	number, _ := strconv.ParseInt(member.Key[len(member.Key)-digits:], 10, 64)
+func numberOf(member string) int64 {
+	number, _ := strconv.ParseInt(member[len(member)-digits:], 10, 64)
 	return number
 }
 
-func decimal[N int | int64](number N) []byte { return strconv.AppendInt(nil, int64(number), 10) }
-
-func parseCounter(key string, value []byte) (int64, error) {
-	number, err := strconv.ParseUint(string(value), 10, 64)
-	if value != nil && (err != nil || len(value) > digits) {
-		return 0, errs.New(kvd.ErrFailedPrecondition, "key %q has the value %.80q, not a number up to %d", key, value, numberMax)
-	}
-	return int64(number), nil
-}
-
-// A selection has the options of a read of a series.
-type selection struct {
-	limit           int    // 0: all
-	at              uint64 // 0: a linearizable read
-	reverse, values bool
-}
-
-func (s selection) options() (opts []kvd.Option) {
-	if s.at != 0 {
-		opts = append(opts, kvd.At(s.at))
-	}
-	if s.reverse {
-		opts = append(opts, kvd.Reverse())
-	}
-	if !s.values {
-		opts = append(opts, kvd.KeysOnly())
-	}
-	return opts
-}
-
-func (s series) read(ctx context.Context, db *kvd.Client, wanted selection) (members []kvd.Entry, timestamp uint64, err error) {
-	timestamp, err = s.each(ctx, db, wanted, func(member kvd.Entry) { members = append(members, member) })
-	return members, timestamp, err
-}
-
-func (s series) each(ctx context.Context, db *kvd.Client, wanted selection, visit func(kvd.Entry)) (timestamp uint64, _ error) {
-	keys, visited := s.keys(), 0
-	for rows := wanted.limit; keys.Start < keys.End; rows *= 8 {
-		if rows == 0 || rows > pageRows {
+// read returns the first members, and the timestamp of the read.
+func (s series) read(ctx context.Context, db *kvd.Client, limit int) (members []string, timestamp uint64, _ error) {
+	options := []kvd.Option{kvd.KeysOnly()}
+	for keys, rows := s.keys(), limit; keys.Start < keys.End; rows *= 8 {
+		if rows > pageRows {
 			rows = pageRows
 		}
-		page, err := db.ScanPage(ctx, keys, rows, "", wanted.options()...)
-		wanted.at = page.Timestamp
+		page, err := db.ScanPage(ctx, keys, rows, "", options...)
+		timestamp, options = page.Timestamp, append(options[:1], kvd.At(page.Timestamp))
 		for _, entry := range page.Entries {
-			if s.has(entry.Key) {
-				visit(entry)
-				if visited++; visited == wanted.limit {
-					return wanted.at, nil
-				}
+			if s.has(entry.Key) && len(members) < limit {
+				members = append(members, entry.Key)
 			}
 		}
-		if len(page.Entries) < rows {
-			return wanted.at, err
+		if len(page.Entries) < rows || len(members) == limit {
+			return members, timestamp, err
 		}
-		if skipped := s.around(page.Entries[rows-1].Key); wanted.reverse {
-			keys.End = skipped.Start
-		} else {
-			keys.Start = skipped.End
+		keys.Start = s.around(page.Entries[rows-1].Key).End
+	}
+	return members, timestamp, nil
+}
+
+// awaitChange waits for a change of a member. It may return early, and reports no errors: the
+// caller reads again in any case.
+func (s series) awaitChange(ctx context.Context, db *kvd.Client, after uint64, until time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	watcher, err := db.Watch(ctx, s.keys(), kvd.WatchOptions{After: after, KeysOnly: true})
+	for err == nil {
+		var next kvd.Changes
+		next, err = watcher.Next(ctx)
+		for _, change := range next.Changes {
+			if s.has(change.Key) {
+				return
+			}
 		}
 	}
-	return wanted.at, nil
+	select {
+	case <-ctx.Done():
+	case <-time.After(watchPause):
+	}
 }

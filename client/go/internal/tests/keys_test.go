@@ -45,7 +45,7 @@ func TestInvalidArgumentsAreNamed(t *testing.T) {
 	for text, err := range map[string]error{
 		"8388609":             errorOf(db.Put(ctx, "k", big)),
 		"the request has":     errorOf(db.Batch(ctx, kvd.Batch{Then: []kvd.Op{kvd.OpPut("a", big[1:]), kvd.OpPut("b", big[1:]), kvd.OpPut("c", big[1:])}})),
-		"work item has":       errorOf(must(recipes.NewQueue(db, "q", recipes.QueueOptions{})).Push(ctx, big[1:], 0)),
+		"8388608":             errorOf(must(recipes.NewQueue(db, "q", recipes.QueueOptions{})).Push(ctx, big, 0)),
 		"TTL is 60ns":         errorOf(db.Put(ctx, "k", nil, kvd.WithTTL(60))),
 		"not apply to Append": errorOf(db.Append(ctx, "k", nil, kvd.WithTTL(long))),
 		"zero Condition":      errorOf(db.Delete(ctx, "k", kvd.If(kvd.Condition{}))),
@@ -179,7 +179,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	results := make(chan error)
 	go func() { results <- errorOf(watcher.Next(ctx)) }()
 	go func() { results <- errorOf(queue.Take(ctx, patient)) }()
-	until(t, "the waiter", func() bool { return must(observer.Count(ctx, kvd.Prefix("q!?"))) == 1 })
+	until(t, "the worker's request", func() bool { return hasGoroutine("recipes.execute") })
 	if db.Close() == nil {
 		equal(t, must(recipes.CurrentLeader(ctx, observer, "lock")), recipes.Leader{})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"kvd"
 	"kvd/recipes"
@@ -85,19 +86,87 @@ func TestWorkersCompleteEachItemOnce(t *testing.T) {
 	for _, count := range must(db.GetMany(ctx, ids)) {
 		equal(t, string(count), "1")
 	}
-	until(t, "the removal of all waiters", func() bool { return must(db.Count(ctx, kvd.Prefix("q!"))) == 0 })
 }
 
 func TestALostClaimLeavesTheRestOfItsBatch(t *testing.T) {
 	db := connect(t)
 	queue := must(recipes.NewQueue(db, "batch", recipes.QueueOptions{}))
 	must(db.Put(ctx, "batch#", []byte("0")))
-	must(db.Put(ctx, fmt.Sprintf("batch!?%016d", 1), []byte("9"))) // a stalled waiter
-	together(2, func(int) { must(queue.Push(ctx, nil, 0)) })
+	must(queue.Push(ctx, nil, 0))
+	must(queue.Push(ctx, nil, 0))
 	batch := must(queue.TakeBatch(within(t, long), 2, recipes.Options{TTL: long}))
 	must(db.Delete(ctx, fmt.Sprintf("batch!%016d", 1)))
 	until(t, "the loss", func() bool { return !batch[0].Held() })
 	fails(t, batch[0].Done(ctx), kvd.ErrLeaseLost, "another worker")
 	check(batch[1].Done(batch[1].Context()))
 	fails(t, batch[1].Done(ctx), kvd.ErrClosed, "already")
+}
+
+func TestHoldsShareALeaseUntilItEnds(t *testing.T) {
+	db := connect(t)
+	queue := must(recipes.NewQueue(db, "pooled", recipes.QueueOptions{}))
+	other := must(kvd.Connect(store.Config()))
+	defer other.Close()
+	revokeAll := func() {
+		for _, lease := range must(db.Leases(ctx)) {
+			check(other.Revoke(ctx, lease.ID))
+		}
+	}
+	first := must(recipes.Acquire(ctx, db, "lock", patient))
+	check(first.Release())
+	second := must(recipes.Acquire(ctx, db, "lock", patient))
+	equal(t, []bool{first.Held(), first.Context().Err() == nil, second.Held()}, []bool{false, false, true})
+	fails(t, errorOf(recipes.Acquire(ctx, db, "lock", recipes.Options{MaxWait: time.Millisecond})), kvd.ErrWaitTimeout, "")
+	equal(t, must(db.Count(ctx, kvd.Prefix("lock/"))), 1)
+	check(second.Release())
+	revokeAll()
+	check(must(recipes.Acquire(ctx, db, "lock", patient)).Release())
+	revokeAll()
+	must(queue.Push(ctx, nil, 0))
+	check(must(queue.Take(ctx, patient)).Done(ctx))
+	until(t, "the end of the idle lease", func() bool { return len(must(db.Leases(ctx))) == 0 })
+}
+
+func TestAnItemSurvivesAnUnsentDoneAndAReturn(t *testing.T) {
+	db := connect(t)
+	queue := must(recipes.NewQueue(db, "returned", recipes.QueueOptions{MaxAttempts: 1}))
+	id := must(queue.Push(ctx, nil, 0))
+	check(must(queue.Take(ctx, patient)).Return(ctx))
+	work := must(queue.Take(ctx, patient))
+	equal(t, []any{work.Item, work.Attempt}, []any{recipes.Item{ID: id, Value: []byte{}}, 1})
+	fails(t, work.Done(within(t, 0)), kvd.ErrTimeout, "not sent")
+	equal(t, work.Held(), true)
+	check(work.Done(ctx))
+	equal(t, must(queue.Length(ctx)), recipes.QueueLength{})
+}
+
+func TestAnInterruptedTakeUsesNoAttempt(t *testing.T) {
+	db := connect(t)
+	queue := must(recipes.NewQueue(db, "interrupted", recipes.QueueOptions{}))
+	for i := 0; i < 20; i++ {
+		var work *recipes.Work
+		together(2, func(role int) {
+			if role == 0 {
+				must(queue.Push(ctx, nil, 0))
+			} else {
+				work, _ = queue.Take(within(t, time.Duration(i)*200*time.Microsecond), patient)
+			}
+		})
+		if work == nil {
+			work = must(queue.Take(ctx, patient))
+		}
+		equal(t, work.Attempt, 1)
+		check(work.Done(ctx))
+	}
+}
+
+func TestDoneInFailsForAReplacedItem(t *testing.T) {
+	db := connect(t)
+	queue := must(recipes.NewQueue(db, "replaced", recipes.QueueOptions{}))
+	check(db.Transact(ctx, func(txn *kvd.Txn) error { return errorOf(queue.PushIn(txn, []byte("old"), 0)) }))
+	work := must(queue.Take(ctx, patient))
+	must(db.Put(ctx, "replaced/"+work.ID[:16], []byte("new")))
+	fails(t, db.Transact(ctx, func(txn *kvd.Txn) error { work.DoneIn(txn); return nil }), kvd.ErrConditionFailed, "replaced/")
+	fails(t, work.Close(), kvd.ErrLeaseLost, "")
+	equal(t, string(must(queue.Take(ctx, patient)).Value), "new")
 }
