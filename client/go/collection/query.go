@@ -2,10 +2,11 @@ package collection
 
 import (
 	"context"
-	"time"
+	"fmt"
+	"reflect"
 
 	"kvd"
-	"kvd/internal/errs"
+	pb "kvd/kvdpb"
 )
 
 const pageRecordsDefault, pageRecordsMax = 100, 1000
@@ -28,142 +29,103 @@ type Record[T any] struct {
 
 // A Page has records at one timestamp.
 type Page[T any] struct {
-	Records   []Record[T]
-	NextToken string // empty at the end; the page that it leads to may be empty
+	Records     []Record[T]
+	NextToken   string // empty at the end; the page that it leads to may be empty
+	NeedsRepair bool   // a write has bypassed the indexes, so the page may lack records
 }
 
-// Find returns one page of a query.
+// Find returns one page of a query. If a record does not fit T, the error is
+// kvd.ErrFailedPrecondition, and the page has the other records and its token.
 func (c *Collection[T]) Find(ctx context.Context, q Query) (Page[T], error) {
-	return view(ctx, c.layout, func(txn *kvd.Txn) (Page[T], error) { return c.FindIn(txn, q) })
+	return c.find(q, func(request *pb.FindRecordsRequest) (*pb.FindRecordsResponse, error) {
+		return execute[*pb.FindRecordsResponse](ctx, c.untyped, request)
+	})
 }
 
 // FindIn is Find in a transaction.
 func (c *Collection[T]) FindIn(txn *kvd.Txn, q Query) (Page[T], error) {
-	stored, err := c.find(txn, q)
+	return c.find(q, func(request *pb.FindRecordsRequest) (response *pb.FindRecordsResponse, err error) {
+		err = followPlan(txn, func(plan *pb.TransactionPlan) (_ *pb.TransactionPlan, err error) {
+			request.Plan, request.Timestamp = plan, 0 // the transaction has its own snapshot
+			response, err = execute[*pb.FindRecordsResponse](txn.Context(), c.untyped, request)
+			return response.GetPlan(), err
+		})
+		return response, err
+	})
+}
+
+func (c *Collection[T]) find(q Query, send func(*pb.FindRecordsRequest) (*pb.FindRecordsResponse, error)) (Page[T], error) {
+	request, err := c.findRequest(q)
 	if err != nil {
 		return Page[T]{}, err
 	}
-	page := Page[T]{NextToken: stored.NextToken}
-	for _, entry := range stored.Entries {
-		id := entry.Key[len(c.records):]
-		value, err := c.decode(id, entry.Value)
+	var page Page[T]
+	var unfit error
+	for {
+		response, err := send(request)
 		if err != nil {
 			return Page[T]{}, err
 		}
-		page.Records = append(page.Records, Record[T]{id, *value})
+		for _, record := range response.Records {
+			id := string(record.Id)
+			if value, err := c.decode(id, record.Json); err == nil {
+				page.Records = append(page.Records, Record[T]{id, *value})
+			} else if unfit == nil {
+				unfit = err
+			}
+		}
+		page.NextToken, page.NeedsRepair = response.NextPageToken, page.NeedsRepair || response.NeedsRepair
+		if !response.Truncated || len(response.Records) >= int(request.Limit) {
+			c.noteRepair(page.NeedsRepair)
+			return page, unfit
+		}
+		request.Limit -= uint32(len(response.Records))
+		request.PageToken, request.Timestamp = response.NextPageToken, response.Timestamp
 	}
-	return page, nil
 }
 
-// find returns the keys and values of the records.
-func (l *layout) find(txn *kvd.Txn, q Query) (page kvd.Page, _ error) {
+func (u *untyped) findRequest(q Query) (_ *pb.FindRecordsRequest, err error) {
 	if q.Limit == 0 {
 		q.Limit = pageRecordsDefault
 	}
 	if err := checkCount("Limit", q.Limit, pageRecordsMax); err != nil {
-		return page, err
-	} else if q.Index == "" && q.fields() == 0 {
-		return q.scan(txn, kvd.Prefix(l.records))
-	} else if q.Index == "" {
-		return page, invalid("Values, Start and End need an Index")
+		return nil, err
+	} else if q.Index == "" && (len(q.Values) > 0 || q.Start != nil || q.End != nil) {
+		return nil, invalid("Values, Start and End need an Index")
 	}
-	indexes, err := l.readDefinition(txn)
-	switch index, known := indexes[q.Index]; {
-	case err != nil:
-	case !known:
-		err = errs.New(kvd.ErrNotFound, "collection %q has no index %q", l.name, q.Index)
-	case index.State != Ready:
-		err = errs.New(kvd.ErrFailedPrecondition, "index %q is %s: CreateIndex makes it ready", q.Index, index.State)
-	case q.fields() > len(index.Fields):
-		err = invalid("the query uses %d fields, but index %q has %q", q.fields(), q.Index, index.Fields)
-	default:
-		page, err = l.readEntries(txn, index, q)
+	request := &pb.FindRecordsRequest{Name: u.nameBytes, Index: q.Index, Fields: u.declaredFields(q.Index),
+		Values: make([]string, len(q.Values)), Limit: uint32(q.Limit), Reverse: q.Reverse, PageToken: q.PageToken}
+	for i, value := range q.Values {
+		if request.Values[i], err = encodeArgument(value); err != nil {
+			return nil, err
+		}
+	}
+	if request.From, err = encodeBound(q.Start); err == nil {
+		request.To, err = encodeBound(q.End)
+	}
+	return request, err
+}
+
+// encodeArgument encodes a value of a query as if it were a member of a record.
+func encodeArgument(argument any) (string, error) {
+	if argument == nil {
+		return "null", nil
+	}
+	text, err := encode(argument)
+	if err == nil {
+		err = checkScalar(reflect.TypeOf(argument))
 	}
 	if err != nil {
-		return page, err
+		return "", invalid("a query cannot have the value %.80q: %v", fmt.Sprint(argument), err)
 	}
-	owners, err := l.readOwners(txn, indexes, page.Entries)
-	for i, owner := range owners {
-		if owner == nil {
-			return page, errs.New(kvd.ErrFailedPrecondition, "the index entry %q does not match its record: "+
-				"run `kvctl collection repair`, or Repair", page.Entries[i].Key)
-		}
-		page.Entries[i] = kvd.Entry{Key: l.records + owner.id, Value: owner.data}
-	}
-	return page, err
+	return text, nil
 }
 
-func (l *layout) readEntries(txn *kvd.Txn, index Index, q Query) (page kvd.Page, _ error) {
-	base := l.entries + string(packString(index.Name))
-	single := index.Unique && len(q.Values) == len(index.Fields) && q.PageToken == ""
-	for _, value := range q.Values {
-		packed, err := packArgument(value)
-		if err != nil {
-			return page, err
-		}
-		base, single = base+packed, single && packed != packedNull
+// encodeBound returns "" for a missing bound, which may also be a nil pointer.
+func encodeBound(bound any) (string, error) {
+	text, err := encodeArgument(bound)
+	if text == "null" {
+		return "", nil
 	}
-	if single { // a transaction can read many more keys than ranges
-		value, err := txn.Get(base)
-		if value != nil {
-			page.Entries = []kvd.Entry{{Key: base, Value: value}}
-		}
-		return page, err
-	}
-	start, end, err := q.bounds()
-	if err != nil {
-		return page, err
-	}
-	return q.scan(txn, kvd.Range{Start: base + start, End: base + end})
-}
-
-const packedNull, aboveAll = "\x00", "\xff"
-
-// typeRange returns the range of all packed values that have the type of this one.
-func typeRange(packed string) kvd.Range {
-	if booleans := (kvd.Range{Start: "\x26", End: "\x28"}); booleans.Contains(packed) {
-		return booleans
-	}
-	return kvd.Prefix(packed[:1])
-}
-
-func packBound(bound any) (string, error) {
-	switch bound.(type) {
-	case time.Time, *time.Time:
-		return "", invalid("a time.Time cannot be a bound, because its JSON text does not sort by time: " +
-			"index an integer, such as UnixMilli()")
-	}
-	return packArgument(bound)
-}
-
-func (q Query) bounds() (start, end string, err error) {
-	if start, err = packBound(q.Start); err == nil {
-		end, err = packBound(q.End)
-	}
-	switch {
-	case err != nil:
-	case start == packedNull && end == packedNull:
-		start, end = "", aboveAll
-	case start == packedNull:
-		start = typeRange(end).Start
-	case end == packedNull:
-		end = typeRange(start).End
-	case start > end:
-		err = invalid("Start %v is above End %v", q.Start, q.End)
-	}
-	return start, end, err
-}
-
-func (q Query) fields() int {
-	if q.Start != nil || q.End != nil {
-		return len(q.Values) + 1
-	}
-	return len(q.Values)
-}
-
-func (q Query) scan(txn *kvd.Txn, keys kvd.Range) (kvd.Page, error) {
-	if q.Reverse {
-		return txn.ScanPage(keys, q.Limit, q.PageToken, kvd.Reverse())
-	}
-	return txn.ScanPage(keys, q.Limit, q.PageToken)
+	return text, err
 }

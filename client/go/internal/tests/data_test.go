@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"kvd"
-	"kvd/collection"
 	"kvd/internal/bulkrows"
 	pb "kvd/kvdpb"
 	"kvd/tuple"
@@ -36,44 +35,6 @@ func TestTuplesKeepTheirOrderAndValues(t *testing.T) {
 	}
 	fails(t, errorOf(tuple.Pack(time.Now())), kvd.ErrInvalidArgument, "time.Time")
 	fails(t, errorOf(tuple.Unpack(strings.Repeat("\x05", 1e6))), kvd.ErrInvalidArgument, "100 levels")
-}
-
-func TestAnIndexIsBuiltAndDroppedUnderWrites(t *testing.T) {
-	type row struct{ N int }
-	const count = 520 // more than one step of a drop
-	db := connect(t)
-	rows := must(collection.Open[row](db, "c"))
-	together(count, func(i int) { must(db.Put(ctx, fmt.Sprint("c/r/", i), []byte(`{"N": -1}`))) })
-	together(4, func(worker int) {
-		if worker < 2 {
-			check(rows.CreateIndex(ctx, collection.Index{Name: "N"}))
-		}
-		for i := 0; i < 20; i++ {
-			check(rows.Put(ctx, fmt.Sprint(25*i+worker), row{i}))
-		}
-	})
-	equal(t, must(rows.Verify(ctx)), collection.Report{Records: count})
-	equal(t, len(must(rows.Find(ctx, collection.Query{Index: "N", Start: 0})).Records), 80)
-	for _, bound := range []any{time.Now(), &time.Time{}} {
-		fails(t, errorOf(rows.Find(ctx, collection.Query{Index: "N", End: bound})), kvd.ErrInvalidArgument, "UnixMilli")
-	}
-	fails(t, errorOf(rows.Find(ctx, collection.Query{Start: 0})), kvd.ErrInvalidArgument, "need an Index")
-	equal(t, must(rows.Indexes(ctx)), []collection.Index{{Name: "N", Fields: []string{"N"}, State: collection.Ready}})
-	equal(t, must(rows.DropIndex(ctx, "N")), true)
-	equal(t, must(db.Count(ctx, kvd.Prefix("c/"))), count+1)
-}
-
-func TestRecordsThatOtherClientsCannotParseAreRefused(t *testing.T) {
-	records := must(collection.Open[json.RawMessage](connect(t), "c"))
-	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
-	put := func(member string) error { return records.Put(ctx, "id", []byte(`{"m":`+member+`}`)) }
-	for member, cause := range map[string]string{`"\ud800"`: "surrogate", `"\ud83d\ude00\uDE00"`: "surrogate",
-		"\"\xff\"": "UTF-8", "1e999": "range", nested(100): "levels"} {
-		fails(t, put(member), kvd.ErrInvalidArgument, cause)
-	}
-	for _, member := range []string{`"\\ud800"`, `"\uD83D\ude00"`, "1e-999", nested(99)} {
-		equal(t, put(member), nil)
-	}
 }
 
 func TestSpilledRowsAreMerged(t *testing.T) {

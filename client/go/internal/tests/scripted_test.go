@@ -36,6 +36,11 @@ func (codec) Unmarshal(b []byte, v any) error { return proto.Unmarshal(b, v.(pro
 var errBroken = status.Error(codes.Unavailable, "broken")
 
 func (s script) connect(t *testing.T) *kvd.Client {
+	return connectTo(t, kvd.Config{Addresses: []string{s.listen(t)}, Timeout: long})
+}
+
+// listen returns the address of the fake store.
+func (s script) listen(t *testing.T) string {
 	if s["Pipeline"] == nil {
 		s["Pipeline"] = pipeline(nil)
 	}
@@ -53,7 +58,7 @@ func (s script) connect(t *testing.T) *kvd.Client {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
-	return connectTo(t, kvd.Config{Addresses: []string{listener.Addr().String()}, Timeout: long})
+	return listener.Addr().String()
 }
 
 // The responses that break the stream and that are never sent.
