@@ -10,7 +10,7 @@ if(EXISTS /usr/share/gocode/src/google.golang.org/grpc)
   add_custom_target(go_conformance_driver ALL DEPENDS ${DRIVER})
 endif()
 
-foreach(NAME faults module security)
+foreach(NAME faults module security upgrade)
   kvd_add_test(NAME go_${NAME}_test COMMAND /usr/bin/python3 -B -m pytest go_${NAME}_test.py
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(go_${NAME}_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
