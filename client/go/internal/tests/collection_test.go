@@ -145,6 +145,23 @@ func TestATransactionReadsItsOwnRecords(t *testing.T) {
 	equal(t, must(rows.Verify(ctx)), collection.Report{Records: 2})
 }
 
+func TestAPatchKeepsTheTTLOfItsRecord(t *testing.T) {
+	db := connect(t)
+	rows := must(collection.Open[object](db, "c"))
+	expires := func(id string) bool { return must(db.GetEntry(ctx, "c/r/"+id)).ExpiresAt != 0 }
+	check(rows.WithTTL(time.Hour).Put(ctx, "a", object{}))
+	check(db.Transact(ctx, func(txn *kvd.Txn) error {
+		check(rows.WithTTL(time.Hour).PutIn(txn, "b", object{}))
+		for n, id := range []string{"a", "a", "b"} {
+			must(rows.PatchIn(txn, id, object{"n": n}))
+		}
+		return nil
+	}))
+	equal(t, expires("a") && expires("b"), true)
+	check(rows.Put(ctx, "a", object{}))
+	equal(t, expires("a"), false)
+}
+
 func TestALargePageIsFull(t *testing.T) {
 	const count = 20 // 5 MB, which exceeds one response
 	db := connect(t)
