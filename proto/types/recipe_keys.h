@@ -67,6 +67,18 @@ inline std::optional<std::string_view> NameOfPlace(std::string_view key, std::st
   return prefix.substr(0, prefix.size() - 1);
 }
 
+// The name, if the key has the form of a counter, or of a queue's mark, claim or attempts. Most
+// operations on that name use several of these keys.
+inline std::optional<std::string_view> NameOfSharedKey(std::string_view key) {
+  const size_t digits = key.size() - std::min(key.size(), kNumberDigits);
+  const bool numbered = NumberIn(key.substr(0, digits), key).has_value();
+  const std::string_view stem = numbered ? key.substr(0, digits) : key;
+  for (std::string_view suffix : {numbered ? "!#" : "!.", numbered ? "!" : "#"}) {
+    if (stem.ends_with(suffix)) return stem.substr(0, stem.size() - suffix.size());
+  }
+  return std::nullopt;
+}
+
 // The key of the work item, if `key` has the form of a claim.
 inline std::optional<std::string> ItemOfClaim(std::string_view key) {
   if (key.size() <= kNumberDigits) return std::nullopt;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/types/own_keys.h"
+#include "proto/types/recipe_keys.h"
 #include "server/storage/engine/middle.h"
 
 namespace kvd::shard {
@@ -50,6 +51,8 @@ absl::StatusOr<std::string> ShardSizes::FindMiddle(const ShardDescriptor& shard)
   auto key = storage::UserKeyOf(*middle);
   // The stores' own keys stay together.
   if (key) *key = std::min(*key, OwnKeysStart());
+  const auto name = key ? recipes::NameOfSharedKey(*key) : std::nullopt;
+  if (name && *name > shard.range.start) key->resize(name->size());
   if (!key || *key <= shard.range.start || !shard.range.Contains(*key)) return std::string();
   // If it is the first one, nothing would be on its left.
   auto it = replica_.engine->SeekFirst({.lower = begin, .upper = *middle});

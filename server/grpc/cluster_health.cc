@@ -58,6 +58,8 @@ void ClusterService::FillHealth(health::StoreView* view) {
       view->refusals.push_back(
           {streak.group, streak.last - streak.first, streak.refusals, streak.key, streak.cause});
     }
+    for (std::string& name : node_->lane(i).dispatcher().census().DamagedCollections())
+      view->damaged_collections.push_back(std::move(name));
   }
   v1::StatusResponse disk;
   options_.fill_disk(&disk);

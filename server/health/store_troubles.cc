@@ -145,6 +145,10 @@ std::vector<Trouble> TroublesOf(const StoreView& view) {
   AddDisk(view, &out);
   AddPauses(view, &out);
   AddSecurity(view.store, view.security, &out);
+  for (const std::string& name : view.damaged_collections) {
+    out.push_back(MakeTrouble(TroubleKind::kCollectionNeedsRepair, {.name = Printable(name)},
+                              "a write has bypassed the indexes of collection " + Printable(name)));
+  }
   if (!view.damage.empty()) {
     out.push_back(MakeTrouble(
         TroubleKind::kStateDamaged, {.store = view.store},

@@ -71,6 +71,7 @@ struct StoreView {
     std::string cause;  // of the longest one
   };
   Stalls stalls;
+  std::vector<std::string> damaged_collections;  // that need a repair
 };
 
 std::vector<Trouble> TroublesOf(const StoreView& view);

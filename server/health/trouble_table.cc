@@ -252,6 +252,10 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with "
      "--replace, or accept the current data with kvctl backup status --dismiss-restore.",
      "kvctl backup status", "5m", ""},
+    {Kind::kCollectionNeedsRepair, "collection-needs-repair", kWarning, Scope::kCluster,
+     "Queries on the collection's indexes may miss records, and its unique indexes may admit "
+     "duplicates. Repair the collection, which is safe beside its writers.",
+     "kvctl collection repair --help", "0s", ""},
 }};
 
 constexpr bool InOrder() {
@@ -352,7 +356,8 @@ std::string TroubleLines(const std::vector<Trouble>& troubles) {
   for (const Trouble& t : troubles) {
     // These descriptions quote keys, or errors that may contain keys and the names of users.
     bool quotes_data = false;
-    for (TroubleKind kind : {TroubleKind::kRequestsFailing, TroubleKind::kStateDamaged})
+    for (TroubleKind kind : {TroubleKind::kRequestsFailing, TroubleKind::kStateDamaged,
+                             TroubleKind::kCollectionNeedsRepair})
       quotes_data |= t.name() == InfoOf(kind).name;
     absl::StrAppend(&out, absl::AsciiStrToLower(Trouble::Severity_Name(t.severity())), " ",
                     t.name(), ": ", quotes_data ? "kvctl health has the details" : t.what(),

@@ -72,8 +72,9 @@ enum class TroubleKind : uint8_t {
   kStandbyOmission,
   kClusterReadOnly,
   kRestoreIncomplete,
+  kCollectionNeedsRepair,
 };
-inline constexpr size_t kTroubleKinds = 54;
+inline constexpr size_t kTroubleKinds = 55;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -23,14 +23,24 @@ struct RecipeService::Parts {
     GroupId group;
   };
 
-  explicit Parts(Context given) : context(std::move(given)) {}
+  explicit Parts(Context given) : context(std::move(given)) {
+    context.execute = [this, execute = context.execute](RequestItem request, auto done) {
+      NoteMarks(request.batch());
+      execute(std::move(request), std::move(done));
+    };
+  }
+
+  // Lets the census confirm the repair marks that this store writes or reads.
+  void NoteMarks(const v1::BatchRequest& batch);
+  void NoteMarks(const RequestItem& request, const ResponseItem& response);
 
   CallPtr Open(RequestItem request, GroupId group, Done done);
   void Withdraw(const CallPtr& call);
 
   Context context;
+  Census census{&context};
   Runner runner{&context};
-  ItemOperations items{&runner};
+  ItemOperations items{&runner, std::bind_front(&Census::NoteQueue, &census)};
   Registry<Consumers> consumers{context.loop, [this](const std::string& name) {
                                   return std::make_shared<Consumers>(&runner, &items, name);
                                 }};
@@ -43,11 +53,29 @@ struct RecipeService::Parts {
   std::set<std::pair<uint64_t, uint64_t>> waits;  // the IDs of each wait and its call
 };
 
+void RecipeService::Parts::NoteMarks(const v1::BatchRequest& batch) {
+  for (const auto* branch : {&batch.operations(), &batch.otherwise()}) {
+    for (const v1::BatchOperation& operation : *branch) {
+      if (operation.put().value() == kRepairMarkValue)
+        census.NoteDamaged(operation.key().substr(0, operation.key().rfind('/')));
+    }
+  }
+}
+
+void RecipeService::Parts::NoteMarks(const RequestItem& request, const ResponseItem& response) {
+  if (!response.write_record().needs_repair() && !response.find_records().needs_repair() &&
+      !response.get_collection().needs_repair())
+    return;
+  const std::string& name = RoutingKey(request);
+  census.NoteDamaged(name.substr(0, name.size() - (name.ends_with('/') ? 1 : 0)));
+}
+
 CallPtr RecipeService::Parts::Open(RequestItem request, GroupId group, Done done) {
   const uint64_t id = ++last_call, wait = WaitOf(request).id();
   auto close = [this, id, wait, done = std::move(done)](Call* call, ResponseItem response) {
     const auto open = calls.extract(id);
     waits.erase({wait, id});
+    NoteMarks(call->request(), response);
     done(std::move(response), call->token());
   };
   auto call = std::make_shared<Call>(context.loop, std::move(request), std::move(close));
@@ -73,6 +101,8 @@ RecipeService::~RecipeService() {
                                           : OutcomeUnknownError("the store is stopping"));
   }
 }
+
+const Census& RecipeService::census() const { return parts_->census; }
 
 uint32_t RecipeService::cluster_version() const { return parts_->context.cluster_version; }
 

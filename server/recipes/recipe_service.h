@@ -10,6 +10,7 @@
 
 #include "proto/foundation/base/ids.h"
 #include "server/recipes/base/context.h"
+#include "server/recipes/census.h"
 
 namespace kvd::served {
 
@@ -22,6 +23,7 @@ class RecipeService {
   // Fails the calls in progress.
   ~RecipeService();
 
+  const Census& census() const;
   uint32_t cluster_version() const;
   void RaiseClusterVersion(uint32_t version);
 

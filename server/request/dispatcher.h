@@ -76,6 +76,7 @@ class Dispatcher {
   const Identity& identity() const { return context_.identity; }
   Router* router() const { return context_.router; }
   uint64_t held() const { return waiting_.held(); }
+  const served::Census& census() const { return recipes_.service()->census(); }
   const RefusalStreaks& refusals() const { return routing_.refusals(); }
 
  private:

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/strings/escaping.h"
 #include "proto/foundation/version/version.h"
 #include "server/controller/backup/schedule_role.h"
 #include "server/controller/cluster/controller_health.h"
@@ -65,6 +66,17 @@ void CollectSchedules(const v1::ListSchedulesResponse& list, service::Metrics* m
     metrics->Set("kvd_backup_history_bytes",
                  "Growth of all replicas since the target's last complete backup began",
                  static_cast<double>(status.history_bytes()), labels);
+  }
+}
+
+void CollectQueues(const served::Census& census, service::Metrics* metrics) {
+  for (const auto& [name, counts] : census.Queues()) {
+    auto set = metrics->GaugeSetter({{"queue", absl::CHexEscape(name)}});
+    set("kvd_queue_ready_items", "Items of a queue that wait for a worker", counts.ready());
+    set("kvd_queue_taken_items", "Items of a queue that workers have claimed", counts.taken());
+    set("kvd_queue_delayed_items", "Items of a queue that are not due yet", counts.delayed());
+    set("kvd_queue_oldest_ready_seconds", "Time that the first ready item of a queue has waited",
+        static_cast<double>(counts.oldest_ready_ms()) / 1e3);
   }
 }
 
@@ -159,6 +171,8 @@ void CollectCluster(node::Node* node, const service::ClusterService& cluster,
                  {{"kind", kind}});
   }
   CollectCopies(node->DataCopies(), metrics);
+  for (size_t i = 0; i < node->lanes(); ++i)
+    CollectQueues(node->lane(i).dispatcher().census(), metrics);
   metrics->Set("kvd_clock_ahead_seconds",
                "This store's wall clock minus the median of its groups' voters",
                static_cast<double>(cluster.health().ClockAheadMillis()) / 1e3);

@@ -1,6 +1,9 @@
 #include "server/group/apply/shard_load.h"
 
 #include <algorithm>
+#include <set>
+
+#include "proto/types/recipe_keys.h"
 
 namespace kvd::shard {
 namespace {
@@ -98,9 +101,34 @@ LoadSplit ShardLoad::Split(ShardId shard) const {
   return it == shards_.end() ? LoadSplit() : SplitByLoad(it->second.samples);
 }
 
+namespace {
+
+// A split among the keys of a lock, a queue or a collection would turn its operations into
+// transactions over several groups, so their samples count for its name.
+void JoinRecipes(std::vector<std::string>* samples) {
+  constexpr std::string_view kDefinition = "/.collection";
+  std::set<std::string, std::less<>> queues, collections;
+  for (const std::string& key : *samples) {
+    if (auto name = recipes::NameOfSharedKey(key)) queues.emplace(*name);
+    if (key.ends_with(kDefinition)) collections.emplace(key, 0, key.size() - kDefinition.size());
+  }
+  for (std::string& key : *samples) {
+    for (size_t end = key.find_first_of("!#/"); end != key.npos;
+         end = key.find_first_of("!#/", end + 1)) {
+      const std::string_view name(key.data(), end), rest = std::string_view(key).substr(end + 1);
+      const bool of_queue = queues.contains(name) && (key[end] != '/' || rest.starts_with('@') ||
+                                                      recipes::NumberIn("", rest));
+      if (of_queue || (key[end] == '/' && collections.contains(name))) key.resize(end);
+    }
+  }
+}
+
+}  // namespace
+
 LoadSplit SplitByLoad(std::vector<std::string> samples) {
   LoadSplit out;
   if (samples.size() < kSamplesMin) return out;
+  JoinRecipes(&samples);
   std::sort(samples.begin(), samples.end());
   size_t all = samples.size();
   size_t best = 0;  // how many lie on the smaller side

@@ -68,10 +68,13 @@ absl::StatusOr<bool> CancelIn(Transaction& t, const QueueWriter& queue, const st
 
 }  // namespace
 
-ItemOperations::ItemOperations(Runner* runner)
-    : runner_(*runner), writers_(runner->context().loop, [runner](const std::string& name) {
-        return std::make_shared<QueueWriter>(runner, name);
-      }) {}
+ItemOperations::ItemOperations(Runner* runner, std::function<void(const std::string&)> on_use)
+    : runner_(*runner),
+      writers_(runner->context().loop,
+               [runner, on_use = std::move(on_use)](const std::string& name) {
+                 on_use(name);
+                 return std::make_shared<QueueWriter>(runner, name);
+               }) {}
 
 void ItemOperations::Push(const CallPtr& call) {
   const v1::PushRequest& request = call->request().push();

@@ -13,7 +13,8 @@ class ItemOperations {
  public:
   using Writer = std::shared_ptr<QueueWriter>;
 
-  explicit ItemOperations(Runner* runner);
+  // `on_use` gets the name of a queue whose use begins.
+  ItemOperations(Runner* runner, std::function<void(const std::string&)> on_use);
 
   void Push(const CallPtr& call);
   void Finish(const CallPtr& call);
