@@ -1,5 +1,6 @@
 kvd_test_program(proto_tests)
 kvd_test(vocabulary_test SRCS error_codes_test.cc error_rules_test.cc host_port_test.cc vocabulary_test.cc DEPS kvd_proto_types)
+kvd_test(collection_format_test SRCS collection_format_test.cc DEPS kvd_proto_collection GTest::gmock)
 kvd_test(units_test SRCS units_test.cc DEPS kvd_proto_foundation_units)
 kvd_test(openssl_lifetime_test SRCS openssl_lifetime_test.cc DEPS kvd_proto_foundation_tls)
 kvd_test(cq_loop_test SRCS runtime/cq_loop_test.cc runtime/loop_helping_test.cc DEPS kvd_proto_foundation_runtime_grpc)
