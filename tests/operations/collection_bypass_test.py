@@ -7,7 +7,7 @@ from typing import Any
 
 from collection_calls import Collection
 from rpc import Caller
-from stores import Cluster
+from stores import Cluster, until
 
 HOUR = 3_600_000
 
@@ -21,6 +21,8 @@ class Bypass(unittest.TestCase):
         cls.cluster.spread("spread/r/")
         cls.ctl = cls.cluster.ctl
         cls.kv = Caller(cls.cluster.address())
+        # A plain client does not retry while the store's map of the shards is outdated.
+        until(lambda: cls.kv.code("Kv.Delete", key=b"z") == "OK")
         cls.numbers = itertools.count()
 
     def users(self, name: str = "") -> Collection:
@@ -121,6 +123,15 @@ class Bypass(unittest.TestCase):
         self.assertTrue(users.needs_repair())
         users.verify(repair=True)
         self.assertFalse(users.needs_repair())
+
+    def test_a_delete_at_a_full_quota_leaves_the_mark(self) -> None:
+        users = self.users("full")
+        self.ctl("quota", "set", "full/", "1MiB")
+        self.kv.call("Kv.Put", key=b"full/filler", value=bytes(1_100_000))
+        until(lambda: "quota exceeded" in self.ctl("put", "full/probe", "v", code=None))
+        entry = next(key for key in users.keys() if key.startswith(b"i/"))
+        self.assertTrue(self.kv.call("Kv.Delete", key=users.key("") + entry).existed)
+        self.assertTrue(users.needs_repair())
 
     def test_a_bulk_change_leaves_the_mark_unless_it_reverts_the_whole_prefix(self) -> None:
         rows = self.cluster.home / "rows.jsonl"

@@ -23,6 +23,8 @@ class CollectionRpcs(unittest.TestCase):
         cls.cluster = cls.enterClassContext(Cluster(1, "--cores", 8))
         cls.cluster.spread("spread/r/")
         cls.kv = Caller(cls.cluster.address())
+        # A plain client does not retry while the store's map of the shards is outdated.
+        until(lambda: cls.kv.code("Kv.Delete", key=b"z") == "OK")
 
     def users(self, name: str) -> Collection:
         users = Collection(self.kv, name)

@@ -18,10 +18,12 @@ bool IsPutOfAtMost(const Operation& op, size_t value_bytes) {
 }
 
 // Setting a TTL, and dropping an index of a collection, must write before they can free space.
+// A delete that bypasses an index must set the collection's repair mark.
 bool PreparesDeletes(const Operation& op) {
-  constexpr size_t kDefinitionBytesMax = 64 << 10;
+  constexpr size_t kDefinitionBytesMax = 64 << 10, kRepairMarkBytesMax = 64;
   return (op.type == Operation::Type::kSetTtl && op.ttl_ms != 0) ||
-         (op.key.ends_with("/.collection") && IsPutOfAtMost(op, kDefinitionBytesMax));
+         (op.key.ends_with("/.collection") && IsPutOfAtMost(op, kDefinitionBytesMax)) ||
+         (op.key.ends_with("/.needs-repair") && IsPutOfAtMost(op, kRepairMarkBytesMax));
 }
 
 }  // namespace
