@@ -134,6 +134,18 @@ class CollectionRpcs(unittest.TestCase):
             writer.join()
         self.assertEqual((orders.ids("n", 500), orders.verify()), (["a0500"], (0, 0, 0)))
 
+    def test_a_build_finds_the_records_of_a_group_whose_clock_is_ahead(self) -> None:
+        with Cluster(1, "--cores", 8) as cluster:
+            cluster.spread("c/r/")
+            orders = Collection(Caller(cluster.address()), "c")
+            until(lambda: orders.kv.code("Kv.Delete", key=b"z") == "OK")
+            now = orders.kv.call("Kv.Put", key=b"z").version
+            # A timestamp has 18 bits below its milliseconds.
+            writer = {"client_id": 7, "sequence": 1, "token": now + (400 << 18)}
+            orders.kv.call("Kv.Put", key=b"c/r/a", value=b'{"n": 1}', header={"writer": writer})
+            orders.create_index("n")
+            self.assertEqual(orders.ids("n", 1), ["a"])
+
     def test_a_failed_build_names_the_record_and_leaves_no_key(self) -> None:
         orders = Collection(self.kv, "rejected")
         orders.store({f"r/{n:03}": {"n": n % 299} for n in range(300)})

@@ -109,8 +109,16 @@ absl::Status IndexBuilder::BuildStep(Transaction& t, const collections::Indexes&
   rejections_.erase(index.first);
   // Records that are inserted after the snapshot get their entries from their writers. An undo may
   // bring back others, but it also moves the cursor back.
-  if (progress_.snapshot == 0 || cursor.value() < progress_.cursor)
+  if (progress_.snapshot == 0 || cursor.value() < progress_.cursor) {
+    // The clock of a group with records may be ahead of the definition's.
+    const KeyRange records = keys_.records();
+    auto groups =
+        t.Scan({.start = records.start, .end = records.end, .probe = true}, Validation::kNone);
+    if (!groups.ok()) return groups.status();
     progress_.snapshot = std::max(t.ReadTimestamp(keys_.definition()), t.ReadTimestamp(cursor_key));
+    for (const auto& [range, at] : (*groups)->parts)
+      progress_.snapshot = std::max(progress_.snapshot, at);
+  }
   progress_.cursor = cursor.value();
   const ScanSpec spec{.start = keys_.Record(*stored != nullptr ? cursor.value() + '\0' : ""),
                       .end = keys_.records().end,
