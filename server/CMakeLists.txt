@@ -123,7 +123,7 @@ kvd_folder(cluster/quotas DEPS kvd_server_cluster_records)
 # The records of bulk changes, and the staging of their blocks.
 kvd_folder(cluster/bulk
   DEPS kvd_server_cluster_routing kvd_shardctrler_state
-  PRIVATE_DEPS kvd_server_cluster_jobs kvd_server_storage_records)
+  PRIVATE_DEPS kvd_proto_collection kvd_server_cluster_jobs kvd_server_storage_records)
 
 # A store's part in the replication to a standby.
 kvd_folder(cluster/standby DEPS kvd_server_cluster_routing kvd_server_group)

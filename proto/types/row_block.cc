@@ -189,7 +189,8 @@ void RowBlockReader::Rewind() {
   return true;
 }
 
-absl::StatusOr<CheckedBlock> CheckBlock(std::string block) {
+absl::StatusOr<CheckedBlock> CheckBlock(std::string block,
+                                        const std::function<void(std::string_view key)>& visit) {
   RowBlockReader reader;
   absl::Status opened = reader.Open(block);
   if (!opened.ok()) return opened;
@@ -205,6 +206,7 @@ absl::StatusOr<CheckedBlock> CheckBlock(std::string block) {
       return beyond("the value size", row.value.size(), kValueBytesMax);
     if (row.expires_at_ms > kExpiresAtMillisMax)
       return beyond("the expiry", row.expires_at_ms, kExpiresAtMillisMax);
+    if (visit != nullptr) visit(row.key);
     if (checked.rows++ == 0) checked.first_key = row.key;
     checked.bytes += row.key.size() + row.value.size();
     checked.expiring = checked.expiring || row.expires_at_ms != 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -77,6 +78,8 @@ struct CheckedBlock {
 };
 
 // Decodes all rows. INVALID_ARGUMENT if the block is malformed or empty, or a row exceeds a limit.
-absl::StatusOr<CheckedBlock> CheckBlock(std::string block);
+// `visit` may be null.
+absl::StatusOr<CheckedBlock> CheckBlock(
+    std::string block, const std::function<void(std::string_view key)>& visit = nullptr);
 
 }  // namespace kvd

@@ -157,6 +157,17 @@ class Bypass(unittest.TestCase):
                 self.ctl("delete", "--prefix", f"{name}/")
                 self.assertEqual(users.keys(), [])
 
+    def test_a_bulk_change_marks_only_the_collections_in_its_range_that_it_writes(self) -> None:
+        rows = self.cluster.home / "keys.jsonl"
+        rows.write_text("".join(f'{{"id": "{key}"}}\n' for key in ("a", "one/r/bob", "z")))
+        written, by_job, other = map(self.users, ("wide/one", "merged/text/one", "wide/two"))
+        self.ctl("import", rows, "--prefix", "wide/", "--key", "id")
+        self.ctl("put", "text/one/r/bob", "{}")
+        self.ctl("job", "run", "grep", "-p", "pattern=.", "--input", "prefix:text/",
+                 "--output", "prefix:merged/", "--merge")
+        self.assertEqual([users.needs_repair() for users in (written, by_job, other)],
+                         [True, True, False])
+
 
 if __name__ == "__main__":
     unittest.main()

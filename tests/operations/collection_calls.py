@@ -57,8 +57,8 @@ class Collection:
         test = {"version_equals": definition.version.version} if definition.found else {
             "absent": True}
         operations = [
-            {"key": self.key(suffix),
-             **({"delete": {}} if value is None else {"put": {"value": json.dumps(value).encode()}})}
+            {"key": self.key(suffix), "delete": {}} if value is None
+            else {"key": self.key(suffix), "put": {"value": json.dumps(value).encode()}}
             for suffix, value in values.items()]
         assert self.kv.call("Kv.Batch", conditions=[{"key": self.key(".collection"), **test}],
                             operations=operations).conditions_held

@@ -128,7 +128,8 @@ class CollectionRpcs(unittest.TestCase):
         writer.start()
         try:
             self.assertTrue(orders.create_index("n", unique=True, wait={}).begun)
-            until(lambda: b"ready" in self.kv.call("Kv.Get", key=b"orders/.collection").version.value)
+            definition = orders.key(".collection")
+            until(lambda: b"ready" in self.kv.call("Kv.Get", key=definition).version.value)
         finally:
             stop.set()
             writer.join()

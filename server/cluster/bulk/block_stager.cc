@@ -18,8 +18,16 @@ class StagePlanJob : public Job {
  public:
   using Done = std::function<void(absl::StatusOr<StagePlan::Steps>)>;
 
-  StagePlanJob(Loop* loop, const BulkRecord& record, v1::StageBlocksRequest request, Done done)
-      : loop_(loop), plan_(record), request_(std::move(request)), done_(std::move(done)) {}
+  // Called before the final report.
+  using OnCollections = std::function<void(std::vector<std::string>)>;
+
+  StagePlanJob(Loop* loop, const BulkRecord& record, v1::StageBlocksRequest request,
+               OnCollections on_collections, Done done)
+      : loop_(loop),
+        plan_(record),
+        request_(std::move(request)),
+        on_collections_(std::move(on_collections)),
+        done_(std::move(done)) {}
 
   bool Step() override {
     absl::Status status;
@@ -32,8 +40,11 @@ class StagePlanJob : public Job {
     bool more = next_ < request_.blocks_size();
     if (!more) plan_.Finish();
     if (StagePlan::Steps steps = plan_.TakeSteps(); !steps.empty()) Report(std::move(steps));
-    if (!more) Report(StagePlan::Steps());
-    return more;
+    if (more) return true;
+    if (!plan_.new_collections().empty())
+      loop_->Post([note = on_collections_, found = plan_.new_collections()] { note(found); });
+    Report(StagePlan::Steps());
+    return false;
   }
 
  private:
@@ -44,6 +55,7 @@ class StagePlanJob : public Job {
   Loop* const loop_;
   StagePlan plan_;
   v1::StageBlocksRequest request_;
+  OnCollections on_collections_;
   Done done_;
   int next_ = 0;
 };
@@ -93,10 +105,16 @@ void BlockStager::OnRecord(uint64_t id, absl::StatusOr<BulkResponse> response) {
   call.report.mutable_report()->set_attempt(record.attempt());
   call.sender = std::make_unique<StepSender>(loop_, caller_);
   auto job = std::make_unique<StagePlanJob>(loop_, record, std::move(call.request),
+                                            Resume(id, &BlockStager::OnCollections),
                                             Resume(id, &BlockStager::OnPlanned));
   if (worker_ != nullptr) return worker_->Run(std::move(job));
   while (job->Step()) {
   }
+}
+
+void BlockStager::OnCollections(uint64_t id, std::vector<std::string> prefixes) {
+  for (std::string& prefix : prefixes)
+    calls_.at(id).report.mutable_report()->add_collections(std::move(prefix));
 }
 
 void BlockStager::OnPlanned(uint64_t id, absl::StatusOr<StagePlan::Steps> steps) {
@@ -140,6 +158,9 @@ void BlockStager::OnStaged(uint64_t id, uint32_t part, const absl::StatusOr<Outp
 void BlockStager::FinishIfStaged(uint64_t id) {
   Call& call = calls_.at(id);
   if (!call.planned || call.steps_in_flight != 0) return;
+  // The collections must be in the controller's log before the client can request the commit.
+  if (!call.report.report().collections().empty())
+    return AskBulk(caller_, call.report, Resume(id, &BlockStager::Finish));
   AskBulk(caller_, call.report, [](const auto&) {});
   Finish(id, std::move(call.change));
 }

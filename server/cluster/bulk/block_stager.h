@@ -42,6 +42,7 @@ class BlockStager {
   template <class Result>
   std::function<void(Result)> Resume(uint64_t id, void (BlockStager::*method)(uint64_t, Result));
   void OnRecord(uint64_t id, absl::StatusOr<internal::v1::BulkResponse> response);
+  void OnCollections(uint64_t id, std::vector<std::string> prefixes);
   // No steps: the plan is complete.
   void OnPlanned(uint64_t id, absl::StatusOr<StagePlan::Steps> steps);
   void OnStaged(uint64_t id, uint32_t part, const absl::StatusOr<OutputAnswer>& answer);

@@ -21,6 +21,17 @@ void MarkOpened(const BulkCommand::Opened& opened, BulkRecord* record) {
   record->set_phase(record->commit_requested() ? BulkRecord::LOCKING : BulkRecord::STAGING);
 }
 
+void AddCollections(const BulkCommand& command, BulkRecord* record) {
+  std::set<std::string_view> known(record->collections().begin(), record->collections().end());
+  size_t bytes = 0;
+  for (std::string_view prefix : known) bytes += prefix.size();
+  for (const std::string& prefix : command.collections()) {
+    if (bytes >= kChangeCollectionBytesMax || !known.insert(prefix).second) continue;
+    record->add_collections(prefix);
+    bytes += prefix.size();
+  }
+}
+
 void MarkPublished(BulkRecord* record) {
   auto committed = [record](const BulkPart& target) {
     return std::ranges::any_of(
@@ -29,11 +40,13 @@ void MarkPublished(BulkRecord* record) {
   auto* targets = record->mutable_targets();
   targets->erase(std::remove_if(targets->begin(), targets->end(), committed), targets->end());
   record->clear_parts();
+  record->clear_collections();
   record->set_phase(BulkRecord::COMMITTED);
 }
 
 void MarkCancelled(const std::string& reason, BulkRecord* record) {
   record->clear_parts();
+  record->clear_collections();
   record->set_reason(reason);
   record->set_phase(BulkRecord::CANCELLED);
 }
@@ -49,6 +62,7 @@ bool Fits(const BulkCommand& command, const BulkRecord& record) {
       return current && record.phase() == BulkRecord::LOCKING &&
              record.has_job() != command.job_decision().empty();
     case BulkCommand::kPublished: return record.phase() == BulkRecord::DECIDED;
+    case BulkCommand::kNoteCollections:
     case BulkCommand::kCancel:
     case BulkCommand::kRecovered: return IsUndecided(record);
     case BulkCommand::kCleaned: return record.phase() >= BulkRecord::COMMITTED;
@@ -228,7 +242,9 @@ bool BulkMachine::Update(const BulkCommand& command, Timestamp now, BulkRecord* 
     return false;
   switch (command.command_case()) {
     case BulkCommand::kOpened: MarkOpened(command.opened(), record); break;
+    case BulkCommand::kNoteCollections: AddCollections(command, record); break;
     case BulkCommand::kCommit:
+      AddCollections(command, record);
       record->set_commit_requested(true);
       record->set_rows(command.commit().rows());
       record->set_phase(BulkRecord::LOCKING);

@@ -14,6 +14,14 @@ using internal::v1::BulkRecord;
 
 inline constexpr char kCancelledByOperator[] = "cancelled by an operator";
 
+// The record of a change keeps the prefixes of possible collections up to this size.
+inline constexpr size_t kChangeCollectionBytesMax = 64 << 10;
+
+// Whether the change returns its ranges to their state at one timestamp.
+inline bool RevertsRanges(const BulkRecord& record) {
+  return record.request().kind() == "undo" || record.request().kind() == "restore";
+}
+
 // Whether the change can still be either committed or cancelled.
 inline bool IsUndecided(const BulkRecord& record) { return record.phase() < BulkRecord::DECIDED; }
 // Whether the change is over, and no group holds staged rows or a lock of it.

@@ -3,12 +3,17 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/collection/keys.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "server/group/state/output_codec.h"
 
 namespace kvd::node {
 
 StagePlan::StagePlan(BulkRecord record) : record_(std::move(record)) {
+  for (const std::string& prefix : record_.collections()) {
+    collections_.insert(prefix);
+    collection_bytes_ += prefix.size();
+  }
   uint32_t index = 0;
   for (const BulkPart& part : record_.parts()) {
     for (const v1::KeyRange& range : part.served()) spans_.push_back({ToKeyRange(range), index});
@@ -25,8 +30,18 @@ absl::Status StagePlan::Add(std::string block) {
   return absl::InvalidArgumentError(absl::StrCat("blocks[", index, "]: ", status.message()));
 }
 
+void StagePlan::NoteCollection(std::string_view key) {
+  if (collection_bytes_ >= kChangeCollectionBytesMax) return;
+  const std::string_view prefix = collections::PrefixOfKey(key);
+  if (prefix.empty() || collections_.contains(prefix)) return;
+  collections_.insert(new_collections_.emplace_back(prefix));
+  collection_bytes_ += prefix.size();
+}
+
 absl::Status StagePlan::Place(std::string block) {
-  auto checked = CheckBlock(std::move(block));
+  std::function<void(std::string_view)> visit;
+  if (!RevertsRanges(record_)) visit = [this](std::string_view key) { NoteCollection(key); };
+  auto checked = CheckBlock(std::move(block), visit);
   if (!checked.ok()) return checked.status();
   if (added_ > 1 && checked->first_key <= last_key_) {
     return absl::InvalidArgumentError(absl::StrCat("key ", Printable(checked->first_key),

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,6 +33,9 @@ class StagePlan {
   void Finish();
   // The steps that have been completed since the last call.
   Steps TakeSteps() { return std::exchange(steps_, {}); }
+  // The prefixes of possible collections among the rows that the record does not have yet, as many
+  // as it can take.
+  const std::vector<std::string>& new_collections() const { return new_collections_; }
 
  private:
   struct Span {
@@ -45,6 +49,7 @@ class StagePlan {
   };
 
   absl::Status Place(std::string block);
+  void NoteCollection(std::string_view key);
   absl::StatusOr<const Span*> SpanOf(std::string_view key) const;
   absl::Status Cut(const std::string& block);
   void Append(uint32_t part, CheckedBlock block);
@@ -56,6 +61,9 @@ class StagePlan {
   std::string last_key_;
   std::map<uint32_t, Batch> batches_;
   Steps steps_;
+  std::set<std::string, std::less<>> collections_;  // including those of the record
+  size_t collection_bytes_ = 0;
+  std::vector<std::string> new_collections_;
 };
 
 }  // namespace kvd::node

@@ -36,7 +36,8 @@ absl::Status UnknownChange(uint64_t id) {
 }
 
 // The command that the request needs in the log, if any.
-std::optional<BulkCommand> CommandFor(const BulkRequest& request, const BulkRecord& record) {
+std::optional<BulkCommand> CommandFor(const BulkRequest& request, const BulkRecord& record,
+                                      bool marks_collections) {
   BulkCommand command;
   command.set_change_id(record.change_id());
   if (request.has_commit() && record.phase() == BulkRecord::STAGING) {
@@ -47,6 +48,9 @@ std::optional<BulkCommand> CommandFor(const BulkRequest& request, const BulkReco
   } else if (request.report().lost() && record.phase() == BulkRecord::STAGING) {
     command.set_attempt(request.report().attempt());
     command.set_reopen(true);
+  } else if (marks_collections && !request.report().collections().empty() && IsUndecided(record)) {
+    command.set_note_collections(true);
+    *command.mutable_collections() = request.report().collections();
   } else {
     return std::nullopt;
   }
@@ -226,7 +230,7 @@ void BulkRole::Continue(const Request& request, uint64_t change_id, const StoreD
     driver->Advance();
     if (request.has_report()) driver->NoteProgress(request.report());
   }
-  std::optional<BulkCommand> command = CommandFor(request, *record);
+  std::optional<BulkCommand> command = CommandFor(request, *record, MarksCollections());
   if (!command) return RespondSoon(request, change_id, done);
   Propose(*command, [this, request, change_id, done](const absl::Status& status) {
     status.ok() ? RespondSoon(request, change_id, done) : done(status);
@@ -315,6 +319,10 @@ void BulkRole::List(const v1::ListOperationsRequest& request,
   if (out->operations_size() == others) return;
   std::sort(out->mutable_operations()->pointer_begin(), out->mutable_operations()->pointer_end(),
             [](const auto* a, const auto* b) { return a->operation_id() < b->operation_id(); });
+}
+
+bool BulkRole::MarksCollections() const {
+  return context_.cluster->identity().version >= kServedRecipesClusterVersion;
 }
 
 bool BulkRole::IsDiskLow() const {

@@ -54,6 +54,8 @@ class BulkRole : public LeaderRole {
   const BulkMachine& machine() const { return *context_.machine; }
   // Returns the request with its defaults. INVALID_ARGUMENT if no change can write its ranges.
   absl::StatusOr<v1::BeginChangeRequest> CheckOutput(const v1::BeginChangeRequest& request) const;
+  // Whether a command may have `collections`.
+  bool MarksCollections() const;
   void Propose(const BulkCommand& command, const MachineLog::Done& done);
   // As MachineLog::Await. The condition is also tested after each command.
   void Await(Duration timeout, std::function<absl::Status()> condition, MachineLog::Done done) {

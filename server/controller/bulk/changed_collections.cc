@@ -30,11 +30,11 @@ bool AnyOverlaps(const std::vector<KeyRange>& ranges, const KeyRange& keys) {
 }  // namespace
 
 ChangedCollections CollectionsChangedBy(const BulkRecord& record) {
-  const std::string& kind = record.request().kind();
   const std::vector<KeyRange> ranges = JoinedRanges(record, /*replaced_only=*/false);
   const std::vector<KeyRange> consistent =
-      JoinedRanges(record, /*replaced_only=*/kind != "undo" && kind != "restore");
+      JoinedRanges(record, /*replaced_only=*/!RevertsRanges(record));
   std::map<std::string, collections::Keys> candidates;
+  for (const std::string& prefix : record.collections()) candidates.emplace(prefix, prefix);
   for (const KeyRange& range : ranges) {
     for (const std::string& bound : {range.start, range.end}) {
       for (const collections::Keys& keys : collections::CollectionsAround(bound))

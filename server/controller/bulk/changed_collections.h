@@ -15,8 +15,9 @@ struct ChangedCollections {
   std::vector<std::string> markable_before;
 };
 
-// Finds the collections in whose prefix a range begins or ends, unless the change replaces all
-// their keys or returns them to one timestamp. Requires: the commit was requested.
+// Finds the collections with staged rows, and those in whose prefix a range begins or ends, unless
+// the change replaces all their keys or returns them to one timestamp. Requires: the commit was
+// requested.
 ChangedCollections CollectionsChangedBy(const BulkRecord& record);
 
 }  // namespace kvd::node

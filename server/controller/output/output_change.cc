@@ -136,6 +136,8 @@ void OutputChange::OnStaged(const absl::StatusOr<OutputStager::Result>& staged) 
   } else {
     command.mutable_commit()->set_round(round_);
     command.mutable_commit()->set_rows(staged->rows);
+    if (context_->bulk->MarksCollections())
+      command.mutable_collections()->Add(staged->collections.begin(), staged->collections.end());
   }
   Propose(std::move(command));
 }

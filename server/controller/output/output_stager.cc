@@ -77,7 +77,8 @@ void OutputStager::OnPage(uint32_t file, absl::StatusOr<OutputMerger::Page> page
 void OutputStager::Continue() {
   if (merging_ || first_pages_missing_ > 0 || starved_) return;
   if (merged_ && steps_in_flight_ == 0)
-    return Finish(Result{.rows = state_->merger.rows() + descriptor_rows_});
+    return Finish(Result{.rows = state_->merger.rows() + descriptor_rows_,
+                         .collections = state_->plan.new_collections()});
   size_t steps_max =
       std::min(kOutputStepsInFlightMax, PageBudgetOf(sources_.store) / kMergeStepBytes);
   if (merged_ || steps_in_flight_ >= steps_max) return;

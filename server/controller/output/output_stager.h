@@ -26,8 +26,9 @@ class OutputStager {
     JobStore* store;
   };
   struct Result {
-    uint64_t rows = 0;                  // including the descriptors
-    std::optional<uint32_t> lost_file;  // if set, the output is not staged
+    uint64_t rows = 0;                     // including the descriptors
+    std::optional<uint32_t> lost_file;     // if set, the output is not staged
+    std::vector<std::string> collections;  // see StagePlan
   };
   // NOT_FOUND: a group has dropped its staged rows, so the change needs a new round.
   using Done = std::function<void(absl::StatusOr<Result>)>;
