@@ -8,63 +8,17 @@
 #include "gtest/gtest.h"
 #include "proto/network/queue_progress.h"
 #include "proto/types/error.h"
+#include "tests/client/manual_loop.h"
 
 namespace kvd::client {
 namespace {
 
 using testing::HasSubstr;
 
-// Time passes when the test says so.
-class TestLoop : public Loop {
- public:
-  MonotonicTime Now() const override { return now_; }
-  std::unique_ptr<Timer> After(Duration delay, Task task) override {
-    auto key = std::pair(now_ + delay, next_++);
-    timers_.emplace(key, std::move(task));
-    return std::make_unique<Cancel>(this, key);
-  }
-  uint64_t WallMillis() const override { return 0; }
-  void Post(Task task) override { posted_.push_back(std::move(task)); }
-  Random& random() override { return random_; }
-
-  void Elapse(Duration duration) {
-    MonotonicTime end = now_ + duration;
-    RunPosted();
-    while (!timers_.empty() && timers_.begin()->first.first <= end) {
-      auto node = timers_.extract(timers_.begin());
-      now_ = std::max(now_, node.key().first);
-      node.mapped()();
-      RunPosted();
-    }
-    now_ = end;
-  }
-  void RunPosted() {
-    while (!posted_.empty()) {
-      Task task = std::move(posted_.front());
-      posted_.pop_front();
-      task();
-    }
-  }
-
- private:
-  using Key = std::pair<MonotonicTime, uint64_t>;
-  struct Cancel : public Timer {
-    Cancel(TestLoop* loop, Key key) : loop(loop), key(key) {}
-    ~Cancel() override { loop->timers_.erase(key); }
-    TestLoop* const loop;
-    const Key key;
-  };
-  MonotonicTime now_{std::chrono::hours(1)};
-  uint64_t next_ = 0;
-  std::map<Key, Task> timers_;
-  std::deque<Task> posted_;
-  Random random_{1};
-};
-
 // One store, which answers when it is told to, or loses what it was sent.
 class Store : public Network {
  public:
-  explicit Store(TestLoop* loop) : loop_(loop) {}
+  explicit Store(ManualLoop* loop) : loop_(loop) {}
   void Call(const std::string&, RequestItem item, Duration timeout,
             std::function<void(absl::StatusOr<ResponseItem>)> done) override {
     if (item.has_locate()) return;
@@ -106,7 +60,7 @@ class Store : public Network {
     done(OutcomeUnknownError("did not answer in time"));
   }
 
-  TestLoop* const loop_;
+  ManualLoop* const loop_;
   std::deque<Asked> asked_;
   std::vector<std::unique_ptr<Timer>> timeouts_;
   size_t most_ = 0;
@@ -147,7 +101,7 @@ class SessionWindow : public testing::Test {
     return static_cast<size_t>(std::count(outcomes_.begin(), outcomes_.end(), absl::OkStatus()));
   }
 
-  TestLoop loop_;
+  ManualLoop loop_;
   Store store_{&loop_};
   std::vector<absl::Status> outcomes_;
   Session session_;

@@ -39,13 +39,20 @@ void Session::Submit(RequestItem item, MonotonicTime deadline, Callback callback
   }
   uint64_t id = next_call_++;
   auto call = std::make_unique<Call>();
-  call->read = IsRead(item);
+  call->read = !NeedsWriter(item);
+  call->recipe = IsRecipe(item);
   call->bytes = bytes;
   call->item = std::move(item);
   call->item.set_id(id);
   call->deadline = deadline;
   call->callback = std::move(callback);
   MonotonicTime now = loop_->Now();
+  if (const uint64_t wait_ms = call->recipe ? WaitOf(call->item).ms() : 0; wait_ms != 0) {
+    if (wait_ms > kWaitMillisMax)
+      return call->callback(LimitError("wait.ms", kWaitMillisMax, wait_ms, "ms"));
+    call->wait_until = now + milliseconds(wait_ms);
+    call->deadline += milliseconds(wait_ms);
+  }
   WatchDeadline(id, *call, now);
   bool needs_token = !call->read && now - token_at_ >= options_.token_age_max;
   calls_.try_emplace(calls_.end(), id, std::move(call));
@@ -76,7 +83,8 @@ void Session::Send(uint64_t id) {
   }
   call.waiting_answer = true;
   call.sent_at = loop_->Now();
-  Duration timeout = std::min(options_.attempt_timeout, call.deadline - call.sent_at);
+  Duration timeout =
+      std::min(options_.attempt_timeout + BeginWait(call), call.deadline - call.sent_at);
   network_->Call(
       call.address, call.item, timeout,
       lifetime_.Bind([this, id, attempt = call.attempt](absl::StatusOr<ResponseItem> answer) {
@@ -109,9 +117,13 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
   }
   const v1::ResponseHeader& header = *HeaderOf(*answer);
   if (!cluster_) cluster_ = ClusterId(header.cluster_id());
-  NoteToken(Timestamp(header.token()), /*fresh=*/!call.read || IsLinearizable(call.item));
-  NoteLeader(header.leader_address());
-  NoteGroup(call, GroupId(header.group_id()), header.leader_address());
+  if (call.recipe) {
+    NoteRecipeResponse(call, header);
+  } else {
+    NoteToken(Timestamp(header.token()), /*fresh=*/!call.read || IsLinearizable(call.item));
+    NoteLeader(header.leader_address());
+    NoteGroup(call, GroupId(header.group_id()), header.leader_address());
+  }
   Finish(id, std::move(answer));
 }
 
@@ -119,6 +131,7 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
   const ErrorInfo info = InfoOf(error);
   const ErrorRule rule = RuleFor(error);
   call.last_error = WithPrefix(error, call.address, ": ");
+  if (call.recipe && info.reason == ErrorReason::kUnsupported) return OnStoreTooOld(id, call);
   if (rule.outcome == WriteOutcome::kUnknown) call.maybe_applied = true;
   switch (rule.action) {
     case ErrorAction::kRedirect: {
@@ -145,6 +158,7 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
     case ErrorAction::kRepeat: ranges_.NoteLost(call.address); [[fallthrough]];
     case ErrorAction::kTryAnotherStore:
       if (leader_ == call.address) leader_.clear();
+      if (recipe_store_ == call.address) recipe_store_.clear();
       break;
     case ErrorAction::kWait: break;
     case ErrorAction::kRenewToken:
@@ -153,6 +167,7 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
       MutableHeaderOf(&call.item)->mutable_writer()->set_token(info.fresh_token.value());
       return RetryAfter(id, call, Duration::zero());
     case ErrorAction::kFail:
+      if (!call.too_old.empty()) recipe_store_ = call.address;
       // An earlier attempt may still be applied, although this one was refused.
       if (rule.outcome != WriteOutcome::kFinal && call.maybe_applied && !call.read)
         return Finish(id, OutcomeUnknownError(FromAbsl(error.message())));
@@ -200,8 +215,8 @@ void Session::OnDeadline(uint64_t id) {
   if (EndOf(call) > loop_->Now()) return SetDeadlineTimer(id, call);
   // Otherwise calls with a deadline below the attempt timeout would never leave a frozen store.
   constexpr Duration kSilenceMin = milliseconds(100);
-  if (call.waiting_answer && loop_->Now() - call.sent_at >= kSilenceMin)
-    NoteUnresponsive(call.address);
+  const MonotonicTime due = std::max(call.sent_at, call.wait_until.value_or(kLongAgo));
+  if (call.waiting_answer && loop_->Now() - due >= kSilenceMin) NoteUnresponsive(call.address);
   Finish(id, Unanswered(call));
 }
 
@@ -216,6 +231,7 @@ absl::Status Session::Unanswered(const Call& call) const {
   std::string why = absl::StrCat("no response after ", call.attempt,
                                  call.attempt == 1 ? " attempt" : " attempts");
   if (!call.last_error.ok()) absl::StrAppend(&why, "; last: ", call.last_error.message());
+  if (!call.too_old.empty()) absl::StrAppend(&why, "; ", kNeedsUpgradedStore);
   if (!call.read && (call.maybe_applied || call.waiting_answer)) return OutcomeUnknownError(why);
   return absl::DeadlineExceededError(why);
 }

@@ -54,6 +54,10 @@ class Session {
   // with them, as long as that store answers earlier ones. UNKNOWN (OutcomeUnknown): a write that
   // may or may not have been applied, now or later. DEADLINE_EXCEEDED: a read, or a write that was
   // never sent. Fills the request's header.
+  //
+  // A request with WaitOptions bypasses the window, and its wait is added to `deadline`. A request
+  // for a lock, queue or collection goes to a store that serves it; FAILED_PRECONDITION if all
+  // stores are too old.
   void Submit(RequestItem item, MonotonicTime deadline, Callback callback);
 
   // Ends all calls, as if their deadlines had passed.
@@ -105,6 +109,19 @@ class Session {
   bool StoresAreOld() const { return loop_->Now() - stores_at_ >= options_.stores_age_max; }
   void NoteGroup(const Call& call, GroupId group, const std::string& leader);
   void Send(uint64_t id);
+  // session_recipes.cc
+  std::vector<std::string> UntriedStores(const Call& call) const;
+  // Empty if the call is routed like any other.
+  std::string AddressForRecipe(const Call& call, const std::string& hint) const;
+  void OnStoreTooOld(uint64_t id, Call& call);
+  void NoteRecipeResponse(const Call& call, const v1::ResponseHeader& header);
+  // Shortens the request's wait to the time that is left of it, and returns that time.
+  Duration BeginWait(Call& call);
+  // A store that has frozen would go unnoticed until the end of a wait. So a store with waiting
+  // calls is probed, and they are sent again if it does not respond.
+  void ScheduleProbe(const std::string& address, Duration delay);
+  std::vector<uint64_t> WaitsAt(const std::string& address) const;
+  void Probe(std::string address);
   // session_window.cc
   // Whether the call may be sent to its address now; if not, it waits until there is room.
   bool EnterWindow(uint64_t id, Call& call);
@@ -138,6 +155,9 @@ class Session {
   std::vector<uint64_t> wait_for_token_;  // writes
   std::vector<std::function<void(Timestamp)>> on_next_write_;
   std::string leader_;
+  // Serves locks, queues and collections while the cluster is being upgraded; otherwise empty.
+  std::string recipe_store_;
+  std::map<std::string, std::unique_ptr<Timer>> probes_;  // by address
   RangeCache ranges_;
   bool locating_ = false;
   StoreRotation stores_;

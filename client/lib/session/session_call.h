@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/lib/session/session.h"
@@ -11,8 +12,11 @@ namespace kvd::client {
 
 struct Session::Call {
   RequestItem item;
-  size_t bytes = 0;  // of the item
-  bool read = false;
+  size_t bytes = 0;   // of the item
+  bool read = false;  // it has no writer, and is simply repeated
+  bool recipe = false;
+  std::optional<MonotonicTime> wait_until;  // set if the request waits at the store
+  std::set<std::string> too_old;            // stores that do not know the request
   MonotonicTime deadline;
   Callback callback;
   uint32_t attempt = 0;
@@ -32,6 +36,11 @@ struct Session::Call {
   std::unique_ptr<Timer> retry_timer;
 };
 
+inline constexpr char kNeedsUpgradedStore[] =
+    "locks, queues and collections need at least one store of release 0.5.0";
+
+// Whether a repetition of the request could change something a second time.
+bool NeedsWriter(const RequestItem& item);
 // Whether the answer's token is as new as the call.
 bool IsLinearizable(const RequestItem& item);
 

@@ -18,6 +18,7 @@ std::string Session::AddressFor(Call& call) {
     call.group = ranges_.GroupOf(key);
     if (!call.group || StoresAreOld()) Locate(key);
   }
+  if (call.recipe) hint = AddressForRecipe(call, hint);
   if (!hint.empty()) return hint;
   std::string leader = call.group ? ranges_.LeaderOf(call.group) : "";
   if (!leader.empty()) return leader;
@@ -30,6 +31,7 @@ std::string Session::AddressFor(Call& call) {
 
 void Session::NoteUnresponsive(const std::string& address) {
   if (leader_ == address) leader_.clear();
+  if (recipe_store_ == address) recipe_store_.clear();
   ranges_.NoteLost(address);
   stores_.Avoid(address, loop_->Now() + options_.attempt_timeout * 3 / 2);
 }

@@ -9,6 +9,8 @@ namespace kvd::client {
 bool Session::EnterWindow(uint64_t id, Call& call) {
   // What others wait for: few, and small.
   if (call.item.has_locate() || FetchesToken(id)) return true;
+  // Its response depends on other clients, so it would block the window and distort its size.
+  if (call.wait_until) return true;
   SendWindow& window = windows_.try_emplace(call.address, options_.attempt_timeout).first->second;
   bool first = window.waiting.empty() || id < window.waiting.front();
   if (first && window.HasRoom()) {
