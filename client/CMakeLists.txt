@@ -28,7 +28,7 @@ kvd_folder(lib/sql DEPS kvd_client_headers kvd_client_lib_connection PRIVATE_DEP
 kvd_folder(lib/bulk DEPS kvd_client_headers kvd_client_lib_connection kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
 
 # Locks, elections, barriers and queues.
-kvd_folder(lib/recipes DEPS kvd_client_headers kvd_proto_types PRIVATE_DEPS kvd_client_lib_kv)
+kvd_folder(lib/recipes DEPS kvd_client_headers kvd_client_lib_kv kvd_proto_types)
 
 # Tuple keys.
 kvd_folder(lib/tuple DEPS kvd_client_headers PRIVATE_DEPS kvd_proto_foundation_encoding absl::strings)
@@ -135,7 +135,7 @@ kvd_folder(kvctl/restore
 # Commands for a standby cluster.
 kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)
 
-# Commands for keys, their history, transactions, watches, leases, locks and collections.
+# Commands for keys, their history, transactions, watches, leases, locks, queues and collections.
 kvd_folder(kvctl/kv
   DEPS kvd_client_kvctl_common
   PRIVATE_DEPS kvd_client_kvctl_jobs kvd_client_kvctl_transfer kvd_client_lib_kv kvd_client_lib_recipes kvd_client_tools_backup

@@ -123,6 +123,15 @@ class Locks(unittest.TestCase):
         self.assertIn("was lost", self.ctl("lock", "brief", *succeed, *self.cluster.kvctl(),
                                            "delete", "--prefix", "brief", code=5))
 
+    def test_no_lease_is_left_behind(self):
+        Holder(self, "busy")
+        ttl = ("--ttl-ms", 654_321)
+        self.ctl("lock", "tidy", *ttl, "true")
+        self.ctl("lock", "busy", *ttl, "--wait-ms", 0, "true", code=3)
+        self.ctl("lock", "busy", *ttl, "--wait-ms", 50, "true", code=3)
+        self.ctl("lock", "tidy", *ttl, "no-such-program", code=127)
+        self.assertNotIn("654321", self.ctl("-o", "json", "lease", "list"))
+
     def test_the_command_dies_with_kvctl(self):
         for n, kill in enumerate((os.kill, os.killpg)):
             holder = Holder(self, f"killed{n}", "--ttl-ms", 600_000)

@@ -6,7 +6,7 @@
 //   return Send((*item)->value()) ? (*item)->Done() : (*item)->Retry(std::chrono::minutes(1));
 //
 // It uses the keys of PushWork and TakeWork (kvd/recipes.h), but only WorkQueue::Take counts
-// attempts and delivers delayed items. Delays are measured on the clients' clocks.
+// attempts and delivers delayed items. Delays are measured on the stores' clocks.
 #pragma once
 
 #include <chrono>
@@ -29,18 +29,22 @@ struct QueueOptions {
   std::string dead_letter;
 };
 
-// A taken item. Unless it is done, its attempt counts as failed.
+// A taken item. Unless it is done or returned, its attempt counts as failed.
 class QueueItem : public Work {
  public:
   // 1 at the first delivery.
   virtual uint64_t attempt() const = 0;
-  // Removes the item when the transaction commits. It commits only while the item is held.
+  // Removes the item when the transaction commits. It commits only while the item is held, and
+  // has not been deleted, moved or replaced.
   virtual absl::Status DoneIn(Transaction& transaction) = 0;
   // Moves the item to the end of the queue after `delay`, or to the dead-letter queue.
   // FAILED_PRECONDITION if the item is no longer held.
   virtual absl::Status Retry(std::chrono::milliseconds delay) = 0;
   // See WorkQueue::PushWithId.
   virtual std::string id() const { return ""; }
+  // Makes the item ready again at its position, and does not count the attempt.
+  // FAILED_PRECONDITION if the item is no longer held.
+  virtual absl::Status Return() { return absl::UnimplementedError("this item cannot be returned"); }
 };
 
 struct QueueLength {
@@ -81,7 +85,7 @@ class WorkQueue {
                                            std::chrono::milliseconds delay = {}) const;
   // Removes a ready or delayed item. Returns false if it is taken or no longer in the queue.
   absl::StatusOr<bool> Cancel(std::string_view id) const;
-  // Counts the items at one timestamp, by a scan of their keys.
+  // Counts the items at one timestamp.
   absl::StatusOr<QueueLength> Length() const;
   // Up to `count` of the first ready items, without taking them.
   absl::StatusOr<std::vector<QueuedItem>> Peek(uint64_t count = 1) const;

@@ -11,7 +11,8 @@
 //
 // A recipe's keys are `name#`, `name!`, and `name/` or `name!` followed by 16 digits. Use them for
 // nothing else. Different names are independent, also `mail` and `mail/urgent`. The functions wait:
-// see Client for where that is not permitted.
+// see Client for where that is not permitted. They need at least one store of release 0.5.0, and
+// return FAILED_PRECONDITION otherwise.
 #pragma once
 
 #include <chrono>

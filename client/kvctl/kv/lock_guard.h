@@ -1,6 +1,6 @@
-// The guard: a process between `kvctl lock` and its command that terminates the command, and all
-// its descendants, when the lock is lost. It is a process of its own so that it also does that when
-// kvctl is killed or stopped.
+// The guard: a process between `kvctl lock`, or `kvctl queue run`, and its command that terminates
+// the command, and all its descendants, when the lock or the claim is lost. It is a process of its
+// own so that it also does that when kvctl is killed or stopped.
 //
 // kvctl sends GuardOrders on a socket, and the guard sends one GuardReport before it exits.
 #pragma once

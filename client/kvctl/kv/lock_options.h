@@ -16,11 +16,10 @@ struct LockOptions {
   std::string owner;
   const CLI::Option* wait = nullptr;
 
-  void AddTo(CLI::App* command) {
-    command
-        ->add_option("--ttl-ms", ttl_ms,
-                     "TTL of the holder's lease, which expires if kvctl is disconnected")
-        ->capture_default_str();
+  void AddTo(
+      CLI::App* command,
+      const char* ttl_help = "TTL of the holder's lease, which expires if kvctl is disconnected") {
+    command->add_option("--ttl-ms", ttl_ms, ttl_help)->capture_default_str();
     wait = command->add_option("--wait-ms", wait_ms,
                                "Maximum time to wait; 0: do not wait (default: unlimited)");
     command->add_option("--owner", owner,
@@ -36,5 +35,11 @@ struct LockOptions {
     return options;
   }
 };
+
+inline void AddKillAfterOption(CLI::App* command, uint64_t* kill_after_ms) {
+  command->add_option("--kill-after-ms", *kill_after_ms, "Time between SIGTERM and SIGKILL")
+      ->check(CLI::Range(0, 86'400'000))
+      ->capture_default_str();
+}
 
 }  // namespace kvd::kvctl

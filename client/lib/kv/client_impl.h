@@ -3,9 +3,11 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <map>
 #include <memory>
 #include <mutex>
 
+#include "client/lib/kv/known_collections.h"
 #include "client/lib/kv/lease_keeping.h"
 #include "client/lib/kv/locked_reads.h"
 #include "client/lib/kv/session_thread.h"
@@ -82,6 +84,26 @@ class ClientImpl : public Client {
                                                  const WriteOptions& options);
   absl::StatusOr<std::vector<LeaseInfo>> Leases(uint64_t id) override;
   absl::Status Revoke(uint64_t lease) override;
+  // A lease without keys, for one lock or the items of one Take. With `pooled`, it may be an idle
+  // lease of this client, which the store may have ended meanwhile.
+  absl::StatusOr<std::unique_ptr<KeptLease>> LeaseForHold(std::chrono::milliseconds ttl,
+                                                          bool pooled);
+  // Sends the request of a destructor. The client's own destructor waits a while for `done`.
+  void ReleaseLater(RequestItem item, Session::Callback done);
+  // Waits a while for the earlier calls of ReleaseLater for this lock or queue, so that the next
+  // request does not overtake them.
+  void AwaitReleases(std::string_view name);
+
+  // The client that executes the calls of `client`, which may be of a program's own class.
+  // UNIMPLEMENTED if there is none, or that class changes the keys.
+  static absl::StatusOr<ClientImpl*> Of(Client* client);
+  // FAILED_PRECONDITION where a call must not block: see SessionThread.
+  absl::Status CheckMayWait(std::string_view method) const { return thread_->CheckMayWait(method); }
+  // Sends a request for a lock, queue or collection, and waits for the response.
+  absl::StatusOr<ResponseItem> CallRecipe(std::string_view method, RequestItem item) {
+    return Call({method, absl::OkStatus(), std::nullopt}, std::move(item));
+  }
+  KnownCollections& collections() { return collections_; }
 
  private:
   // Of all calls without an answer, about: beyond it a call ends with RESOURCE_EXHAUSTED. Within
@@ -153,8 +175,10 @@ class ClientImpl : public Client {
   // program's requests and callbacks.
   std::shared_ptr<SessionThread> lease_thread_;
   std::shared_ptr<LeaseKeeping> leases_;
-  int revoking_ = 0;  // leases whose objects are gone
-  std::condition_variable revoked_;
+  std::map<uint64_t, std::string> releases_;  // the names of ReleaseLater's pending requests
+  uint64_t last_release_ = 0;
+  std::condition_variable released_;
+  KnownCollections collections_;
   std::once_flag watches_started_;
   std::shared_ptr<WatchThread> watches_;  // made by the first Watch
   std::atomic<size_t> unanswered_bytes_{0};

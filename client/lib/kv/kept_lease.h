@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "kvd/lease.h"
@@ -23,11 +24,17 @@ class KeptLease : public Lease {
   // The lease counts as lost as soon as the key is found deleted or overwritten. The key is read
   // twice a second. Replaces an earlier key.
   virtual void DependOn(const KeyVersion& key) = 0;
-};
+  // Replaces LeaseOptions::on_lost. Returns false, and never calls it, if the lease is already
+  // lost.
+  virtual bool SetOnLost(std::function<void()> on_lost) = 0;
 
-// Does nothing for the lease of a class that a program has derived from Client.
-inline void DependOn(Lease* lease, const KeyVersion& key) {
-  if (auto* kept = dynamic_cast<KeptLease*>(lease)) kept->DependOn(key);
-}
+  // After each of these three, this object no longer holds the lease.
+  // Revokes the lease without waiting.
+  virtual void RevokeLater() = 0;
+  // Leaves the lease to another hold of this client. Requires: it certainly has no key.
+  virtual void Recycle() = 0;
+  // Leaves the lease to expire.
+  virtual void Detach() = 0;
+};
 
 }  // namespace kvd::client

@@ -12,6 +12,9 @@ using std::chrono::milliseconds;
 constexpr milliseconds kAgainAfter{100};
 constexpr milliseconds kCheckKeysEvery{500};
 constexpr size_t kKeysPerRead = 256;
+constexpr milliseconds kIdleMax{2'000};
+// The stores may keep a record for each key that a lease has had, and delete them all at its end.
+constexpr int kHoldsPerLeaseMax = 1'000;
 
 // The store's clock may run faster than this one.
 milliseconds CertainPart(milliseconds ttl) { return ttl - ttl / 20; }
@@ -42,7 +45,60 @@ void LeaseKeeping::DependOn(uint64_t id, KeyVersion key) {
   if (lease == leases_.end()) return;
   lease->second.depends_on = std::move(key);
   check_keys_at_ = std::min(check_keys_at_, Clock::now() + kCheckKeysEvery);
-  changed_.notify_all();
+  if (check_keys_at_ < wakes_at_) changed_.notify_all();
+}
+
+bool LeaseKeeping::SetOnLost(uint64_t id, std::function<void()> on_lost) {
+  std::lock_guard lock(mutex_);
+  auto lease = leases_.find(id);
+  if (lease == leases_.end()) return false;
+  const bool holds = Clock::now() < lease->second.until;
+  if (holds || on_lost == nullptr) lease->second.on_lost.swap(on_lost);
+  return holds;
+}
+
+bool LeaseKeeping::MakeIdle(uint64_t id) {
+  if (!SetOnLost(id, nullptr)) return false;
+  std::lock_guard lock(mutex_);
+  auto lease = leases_.find(id);
+  if (pool_closed_ || lease == leases_.end() || ++lease->second.holds >= kHoldsPerLeaseMax)
+    return false;
+  lease->second.depends_on = {};
+  idle_.push_back({id, Clock::now() + kIdleMax});
+  if (idle_.front().until < wakes_at_) changed_.notify_all();
+  return true;
+}
+
+uint64_t LeaseKeeping::TakeIdle(milliseconds ttl) {
+  std::lock_guard lock(mutex_);
+  const Clock::time_point now = Clock::now();
+  // The most recent one, so that surplus leases stay idle and are revoked.
+  auto found = std::find_if(idle_.rbegin(), idle_.rend(), [&](const Idle& idle) {
+    auto lease = leases_.find(idle.id);
+    return lease != leases_.end() && lease->second.ttl == ttl &&
+           lease->second.until > now + ttl / 2;
+  });
+  if (found == idle_.rend()) return 0;
+  const uint64_t id = found->id;
+  idle_.erase(std::prev(found.base()));
+  return id;
+}
+
+void LeaseKeeping::ClosePool() {
+  std::unique_lock lock(mutex_);
+  pool_closed_ = true;
+  RevokeIdle(Clock::time_point::max(), &lock);
+}
+
+void LeaseKeeping::RevokeIdle(Clock::time_point time, std::unique_lock<std::mutex>* lock) {
+  while (!idle_.empty() && idle_.front().until <= time) {
+    const uint64_t id = idle_.front().id;
+    idle_.pop_front();
+    leases_.erase(id);
+    lock->unlock();
+    revoke_(id);
+    lock->lock();
+  }
 }
 
 void LeaseKeeping::Stop() {
@@ -156,10 +212,13 @@ void LeaseKeeping::Run() {
     KeepDue(&lock);
     CheckKeys(&lock);
     DropEnded(&lock);
+    RevokeIdle(Clock::now(), &lock);
     Clock::time_point next = check_keys_at_;
+    if (!idle_.empty()) next = std::min(next, idle_.front().until);
     for (const auto& [id, lease] : leases_) next = std::min({next, lease.next, lease.until});
     if (stopped_) return;
-    if (leases_.empty()) {
+    wakes_at_ = next;
+    if (next == Clock::time_point::max()) {
       changed_.wait(lock);
     } else {
       changed_.wait_until(lock, next);

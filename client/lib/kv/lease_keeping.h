@@ -1,9 +1,11 @@
 // Keeps a client's leases alive, all with one request, on a thread of its own, and checks that the
-// keys of its locks still exist. Thread-safe.
+// keys of its locks still exist. Also has the pool of idle leases, which saves a lock or a work
+// item the requests for a grant and a revocation. Thread-safe.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -29,8 +31,14 @@ class LeaseKeeping {
   using Read = std::function<void(const std::vector<std::string>& keys,
                                   std::function<void(const v1::MultiGetResponse&)> done)>;
 
-  LeaseKeeping(Ask ask, Read read)
-      : ask_(std::move(ask)), read_(std::move(read)), thread_([this] { Run(); }) {}
+  // Revokes a lease without waiting.
+  using Revoke = std::function<void(uint64_t id)>;
+
+  LeaseKeeping(Ask ask, Read read, Revoke revoke)
+      : ask_(std::move(ask)),
+        read_(std::move(read)),
+        revoke_(std::move(revoke)),
+        thread_([this] { Run(); }) {}
 
   // The lease was granted by a request that was sent at `asked`.
   void Add(uint64_t id, const LeaseOptions& options, Clock::time_point asked);
@@ -38,6 +46,14 @@ class LeaseKeeping {
   // See KeptLease.
   Clock::time_point HeldUntil(uint64_t id);
   void DependOn(uint64_t id, KeyVersion key);
+  bool SetOnLost(uint64_t id, std::function<void()> on_lost);
+
+  // Adds the lease to the pool. Returns false if it has to be revoked instead.
+  bool MakeIdle(uint64_t id);
+  // Takes a lease with this TTL out of the pool; 0 if none is safely alive.
+  uint64_t TakeIdle(std::chrono::milliseconds ttl);
+  // Revokes the leases of the pool, which then accepts no more.
+  void ClosePool();
 
   // Nothing is asked any more. Then Join waits for the thread, unless it is the caller.
   void Stop();
@@ -51,6 +67,11 @@ class LeaseKeeping {
     Clock::time_point until;  // it lasts certainly
     KeyVersion depends_on = {};
     bool key_lost = false;  // no keep-alive raises `until` any more
+    int holds = 0;          // that it has served
+  };
+  struct Idle {
+    uint64_t id = 0;
+    Clock::time_point until;  // it is revoked then
   };
 
   void Run();
@@ -65,13 +86,19 @@ class LeaseKeeping {
                   const v1::MultiGetResponse& read);
   // Takes out those that have ended, and calls them lost without the lock.
   void DropEnded(std::unique_lock<std::mutex>* lock);
+  // Revokes the leases that are idle until this time at most.
+  void RevokeIdle(Clock::time_point time, std::unique_lock<std::mutex>* lock);
 
   const Ask ask_;
   const Read read_;
+  const Revoke revoke_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::map<uint64_t, Kept> leases_;
   Clock::time_point check_keys_at_ = Clock::time_point::max();  // max: no lease depends on a key
+  std::deque<Idle> idle_;                                       // the oldest first
+  Clock::time_point wakes_at_ = Clock::time_point::max();       // the thread, at the latest
+  bool pool_closed_ = false;
   bool stopped_ = false;
   std::thread thread_;
 };

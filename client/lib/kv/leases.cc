@@ -12,6 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kReadKeysDeadline{2'000};
+constexpr milliseconds kReleaseTimeout{1'000};
 
 // Starts a read that calls back only on success.
 void ReadKeys(SessionThread* thread, const std::vector<std::string>& keys,
@@ -33,32 +34,66 @@ class LeaseImpl : public KeptLease {
         client_(client),
         revoke_later_(std::move(revoke_later)) {}
   ~LeaseImpl() override {
-    if (keeping_ == nullptr || revoked_) return;
-    keeping_->Remove(id_);
-    revoke_later_(id_);
+    if (keeping_ != nullptr) LeaseImpl::RevokeLater();
   }
 
   uint64_t id() const override { return id_; }
   bool Holds() const override { return LeaseKeeping::Clock::now() < HeldUntil(); }
   LeaseKeeping::Clock::time_point HeldUntil() const override {
-    return keeping_ != nullptr ? keeping_->HeldUntil(id_) : LeaseKeeping::Clock::time_point();
+    std::lock_guard lock(mutex_);
+    return kept() ? keeping_->HeldUntil(id_) : LeaseKeeping::Clock::time_point();
   }
   void DependOn(const KeyVersion& key) override {
-    if (keeping_ != nullptr) keeping_->DependOn(id_, key);
+    std::lock_guard lock(mutex_);
+    if (kept()) keeping_->DependOn(id_, key);
+  }
+  bool SetOnLost(std::function<void()> on_lost) override {
+    std::lock_guard lock(mutex_);
+    return kept() && keeping_->SetOnLost(id_, std::move(on_lost));
   }
   absl::Status Revoke() override {
-    if (keeping_ != nullptr) keeping_->Remove(id_);
+    {
+      std::lock_guard lock(mutex_);
+      if (recycled_) return absl::OkStatus();
+      StopKeeping();
+    }
     absl::Status over = client_->Revoke(id_);
-    revoked_ = over.ok();
+    std::lock_guard lock(mutex_);
+    ended_ = ended_ || over.ok();
     return over;
+  }
+  void RevokeLater() override {
+    std::lock_guard lock(mutex_);
+    StopKeeping();
+    if (!std::exchange(ended_, true)) revoke_later_(id_);
+  }
+  void Recycle() override {
+    {
+      std::lock_guard lock(mutex_);
+      if (kept() && keeping_->MakeIdle(id_)) recycled_ = ended_ = true;
+    }
+    RevokeLater();
+  }
+  void Detach() override {
+    std::lock_guard lock(mutex_);
+    StopKeeping();
+    ended_ = true;
   }
 
  private:
+  // Both require the mutex.
+  bool kept() const { return keeping_ != nullptr && !ended_; }
+  void StopKeeping() {
+    if (kept()) keeping_->Remove(id_);
+  }
+
   const uint64_t id_;
   const std::shared_ptr<LeaseKeeping> keeping_;  // null: nothing keeps it alive
   Client* const client_;
   const std::function<void(uint64_t)> revoke_later_;
-  std::atomic<bool> revoked_ = false;
+  mutable std::mutex mutex_;
+  bool ended_ = false;     // the destructor does not revoke it
+  bool recycled_ = false;  // it may belong to another hold
 };
 
 RequestItem RevokeItem(uint64_t id) {
@@ -120,9 +155,8 @@ void ClientImpl::StartLeaseKeeping() {
       [this](const auto& request, milliseconds deadline) {
         return AskOfLeases(lease_thread_.get(), request, deadline);
       },
-      [this](const auto& keys, auto done) {
-        ReadKeys(lease_thread_.get(), keys, std::move(done));
-      });
+      [this](const auto& keys, auto done) { ReadKeys(lease_thread_.get(), keys, std::move(done)); },
+      [this](uint64_t id) { RevokeLater(id); });
 }
 
 absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& options) {
@@ -150,23 +184,55 @@ absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& opt
                                      [this](uint64_t ended) { RevokeLater(ended); });
 }
 
+absl::StatusOr<std::unique_ptr<KeptLease>> ClientImpl::LeaseForHold(milliseconds ttl, bool pooled) {
+  if (absl::Status may = thread_->CheckMayWait("Grant"); !may.ok()) return may;
+  StartLeaseKeeping();
+  if (uint64_t id = pooled ? leases_->TakeIdle(ttl) : 0; id != 0) {
+    return std::make_unique<LeaseImpl>(id, leases_, this,
+                                       [this](uint64_t ended) { RevokeLater(ended); });
+  }
+  auto granted = Grant({.ttl = ttl});
+  if (!granted.ok()) return granted.status();
+  return std::unique_ptr<KeptLease>(static_cast<KeptLease*>(granted->release()));
+}
+
 void ClientImpl::RevokeLater(uint64_t lease) {
+  ReleaseLater(RevokeItem(lease), [](const auto&) {});
+}
+
+void ClientImpl::ReleaseLater(RequestItem item, Session::Callback done) {
+  // The holds of a forked process belong to its parent.
+  if (thread_->process().forked()) return;
+  uint64_t number = 0;
   {
     std::lock_guard lock(leases_mutex_);
-    ++revoking_;
+    number = ++last_release_;
+    releases_.emplace(number, item.has_lease() ? "" : RoutingKey(item));
   }
-  Submit({"Revoke", absl::OkStatus(), options_.deadline}, RevokeItem(lease), [this](const auto&) {
-    std::lock_guard lock(leases_mutex_);
-    --revoking_;
-    revoked_.notify_all();
+  Submit({"Release", absl::OkStatus(), options_.deadline}, std::move(item),
+         [this, number, done = std::move(done)](auto response) {
+           done(std::move(response));
+           std::lock_guard lock(leases_mutex_);
+           releases_.erase(number);
+           released_.notify_all();
+         });
+}
+
+void ClientImpl::AwaitReleases(std::string_view name) {
+  if (!thread_->CheckMayWait("Release").ok()) return;
+  std::unique_lock lock(leases_mutex_);
+  const uint64_t last = last_release_;
+  released_.wait_for(lock, kReleaseTimeout, [&] {
+    return std::none_of(releases_.begin(), releases_.upper_bound(last),
+                        [name](const auto& release) { return release.second == name; });
   });
 }
 
 void ClientImpl::AwaitRevoked() {
-  constexpr std::chrono::seconds kPatience{1};
+  if (leases_ != nullptr) leases_->ClosePool();
   if (!thread_->CheckMayWait("Revoke").ok()) return;
   std::unique_lock lock(leases_mutex_);
-  revoked_.wait_for(lock, kPatience, [this] { return revoking_ == 0; });
+  released_.wait_for(lock, kReleaseTimeout, [this] { return releases_.empty(); });
 }
 
 absl::StatusOr<WriteResult> ClientImpl::PutWithLease(std::string_view key, std::string_view value,

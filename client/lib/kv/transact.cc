@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "client/lib/kv/check_options.h"
 #include "client/lib/kv/client_impl.h"
@@ -33,6 +34,13 @@ std::string& ContendedKey() {
   thread_local std::string key;
   return key;
 }
+
+// The attempt whose function runs on this thread, for ClientImpl::Of.
+struct RunningAttempt {
+  ClientImpl* client = nullptr;
+  const TransactionKeys* keys = nullptr;
+};
+thread_local RunningAttempt running_attempt;
 
 // A key that is updated without being read is probably contended. As the first key of a write it
 // needs no lock, so concurrent commits share a sync.
@@ -102,7 +110,8 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
   for (int attempt = 1;; ++attempt) {
     Clock::time_point attempt_began = Clock::now();
     absl::Status done = TryToTransact(body, &attempts);
-    if (ReasonOf(done) != ErrorReason::kConflict) return done;
+    // The violation of a unique index has this reason too, but another attempt would not help.
+    if (ReasonOf(done) != ErrorReason::kConflict || absl::IsAlreadyExists(done)) return done;
     // Longer each time, and each client for another time; where the store has them take turns, it
     // is for the store to say when.
     auto longest =
@@ -126,6 +135,32 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
     }
     std::this_thread::sleep_for(pause);
   }
+}
+
+absl::StatusOr<ClientImpl*> ClientImpl::Of(Client* client) {
+  if (auto* impl = dynamic_cast<ClientImpl*>(client)) return impl;
+  const absl::Cleanup restore = [outer = std::exchange(running_attempt, {})] {
+    running_attempt = outer;
+  };
+  ClientImpl* found = nullptr;
+  absl::Status status = client->Transact([&found](Transaction& t) {
+    const RunningAttempt attempt = running_attempt;
+    if (attempt.client == nullptr) return absl::OkStatus();
+    if (&t == attempt.keys) {
+      found = attempt.client;
+      return absl::OkStatus();
+    }
+    // The requests would bypass a class that adds a prefix to all keys, and use the wrong ones.
+    const std::string probe = "kvd-probe-that-is-never-committed";
+    t.Delete(probe);
+    if (attempt.keys->Writes(probe)) found = attempt.client;
+    return absl::CancelledError("the transaction was only a probe");
+  });
+  if (found != nullptr) return found;
+  if (!status.ok() && !absl::IsCancelled(status) && !absl::IsUnimplemented(status)) return status;
+  return absl::UnimplementedError(
+      "locks, queues and collections need a client from Client::Connect, or a class that forwards "
+      "Transact to one without changing the keys");
 }
 
 milliseconds ClientImpl::RandomPause(milliseconds longest) {
@@ -186,6 +221,9 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   };
   TransactionKeys keys(read, read_range,
                        [&](const std::string& key) { return ReadLifetime(key, as_of()); });
+  const absl::Cleanup restore = [outer = std::exchange(running_attempt, {this, &keys})] {
+    running_attempt = outer;
+  };
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;

@@ -58,6 +58,8 @@ class TransactionKeys : public Transaction {
                           const KeyCallback& created, std::chrono::milliseconds ttl) override;
 
   // transaction_ttl.cc
+  // As Put, but the key keeps its TTL and lease, also one that this transaction has given it.
+  absl::Status PutKeepingLifetime(const std::string& key, const std::string& value);
   absl::Status IncrementWithTtl(std::string_view key, int64_t delta,
                                 std::chrono::milliseconds ttl) override;
   absl::Status SetTtl(std::string_view key, std::chrono::milliseconds ttl) override;

@@ -76,6 +76,20 @@ absl::Status TransactionKeys::PrepareToModify(std::string_view name) {
   return ConvertToPut(key->first);
 }
 
+absl::Status TransactionKeys::PutKeepingLifetime(const std::string& key, const std::string& value) {
+  absl::Status prepared = PrepareToModify(key);
+  if (prepared.ok()) prepared = Know(key);
+  if (!prepared.ok()) return prepared;
+  Key& state = keys_[key];
+  // After a put or a delete of this transaction, the stored lifetime no longer applies.
+  if (!state.write ||
+      (state.write->type != Operation::Type::kPut && state.write->type != Operation::Type::kDelete))
+    state.keeps_lifetime = true;
+  state.write = Operation::Put(key, value);
+  state.value = value;
+  return absl::OkStatus();
+}
+
 absl::Status TransactionKeys::IncrementWithTtl(std::string_view key, int64_t delta,
                                                std::chrono::milliseconds ttl) {
   Operation increment = Operation::IncrementWithTtl(std::string(key), delta, ttl);

@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/connection/time_max.h"
+#include "client/lib/recipes/entries.h"
 #include "client/lib/recipes/place.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/error.h"
+#include "proto/types/recipe_keys.h"
 
 namespace kvd {
 namespace {
@@ -15,14 +18,15 @@ namespace {
 // Their places are deleted in one transaction.
 constexpr uint64_t kPartiesMax = 1000;
 
+std::string PlacesOf(std::string_view name) { return std::string(name) + '/'; }
+
 // Has the number of the last place that has passed.
 std::string PassedOf(std::string_view name) { return std::string(name) + '!'; }
 
 // Opens the barrier if there are enough places.
 absl::Status TryToOpen(Client* client, std::string_view name, uint64_t parties) {
   while (true) {
-    recipes::EntryQuery round{.prefix = recipes::LineOf(name), .limit = parties, .keys_only = true};
-    auto places = recipes::ReadEntries(client, round);
+    auto places = recipes::ReadEntries(client, PlacesOf(name), 0, recipes::kNumberMax, parties);
     if (!places.ok()) return places.status();
     if (places->rows.size() < parties) return absl::OkStatus();
     std::vector<Operation> open;
@@ -72,26 +76,31 @@ absl::Status ArriveAtBarrier(Client* client, std::string_view name, uint64_t par
                              std::chrono::milliseconds wait, std::chrono::milliseconds ttl) {
   if (parties == 0) return LimitError("parties", 1, 0, "");
   if (parties > kPartiesMax) return LimitError("parties", kPartiesMax, parties, "");
-  auto until = recipes::EndOf(wait);
-  HoldOptions options;
-  options.ttl = ttl;
-  auto place = recipes::Place::Take(client, name, recipes::kParty, options);
+  const auto until = std::chrono::steady_clock::now() + client::AtMostTimeMax(wait);
+  v1::AcquireRequest request;
+  request.set_name(std::string(name));
+  request.set_mode(v1::AcquireRequest::PARTY);
+  auto place = recipes::Place::Acquire(client, std::move(request), {.ttl = ttl, .wait = {}});
   if (!place.ok()) return place.status();
   absl::Status tried = TryToOpen(client, name, parties);
   if (!tried.ok()) return tried;
   uint64_t number = (*place)->number();
-  recipes::EntryQuery own{.prefix = recipes::LineOf(name), .first = number, .last = number};
   while (true) {
-    auto read = recipes::ReadEntries(client, own);
+    auto read = recipes::ReadEntries(client, PlacesOf(name), number, number, 1);
     if (!read.ok()) return read.status();
-    if (read->rows.empty() || !(*place)->Holds()) return CheckPassed(client, name, **place);
-    if (recipes::Clock::now() < until) {
-      recipes::AwaitChange(client, {own}, read->timestamp, until);
+    if (read->rows.empty() || !(*place)->Holds()) {
+      absl::Status passed = CheckPassed(client, name, **place);
+      if (read->rows.empty()) (*place)->NoteDeleted();
+      return passed;
+    }
+    if (std::chrono::steady_clock::now() < until) {
+      recipes::AwaitChange(client, (*place)->key(), read->timestamp, until);
       continue;
     }
     auto left = Leave(client, (*place)->key());
     if (!left.ok()) return left.status();
     if (*left) {
+      (*place)->NoteDeleted();
       return absl::DeadlineExceededError(absl::StrCat("barrier ", Printable(name), ": not all of ",
                                                       parties, " parties have arrived"));
     }

@@ -1,11 +1,11 @@
-// The lease of the claims that one call has taken. Thread-safe.
+// The lease of the claims that one Take has made, each of which is named by its key. The lease ends
+// with its last claim. Thread-safe.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
-#include <utility>
 
 #include "client/lib/kv/kept_lease.h"
 
@@ -13,35 +13,40 @@ namespace kvd::recipes {
 
 class ClaimLease {
  public:
-  ClaimLease(std::unique_ptr<Lease> lease, uint64_t version)
+  enum class State {
+    kWatched,    // the lease counts as lost if the first such claim is deleted
+    kFinishing,  // this client may have deleted the claim
+    kReleased,   // the program no longer holds the item
+  };
+
+  ClaimLease(std::unique_ptr<client::KeptLease> lease, uint64_t version)
       : lease_(std::move(lease)), version_(version) {}
 
-  Lease& lease() const { return *lease_; }
+  client::KeptLease& lease() const { return *lease_; }
   // Of all its claims.
   uint64_t version() const { return version_; }
 
-  // The lease counts as lost if the first of the watched claims is deleted.
-  void Watch(const std::string& claim) {
-    std::lock_guard lock(mutex_);
-    watched_.insert(claim);
-    DependOnFirst();
-  }
-  // Call it before this client deletes the claim.
-  void Ignore(const std::string& claim) {
-    std::lock_guard lock(mutex_);
-    watched_.erase(claim);
-    DependOnFirst();
-  }
+  void Add(const std::string& claim);
+  // Returns false, and does nothing, if the claim has been released or removed.
+  bool SetState(const std::string& claim, State state);
+  bool Holds(const std::string& claim) const;
+  // Whether the lease has further claims.
+  bool IsShared() const;
+  // A request of unknown outcome may still be applied, so the lease must not serve another hold.
+  void ForbidReuse();
+  // Unless the claim is certainly `deleted`, the lease is revoked in the end. Returns whether the
+  // caller has to delete the claim, because other claims still need the lease.
+  bool Remove(const std::string& claim, bool deleted);
 
  private:
-  void DependOnFirst() {
-    client::DependOn(lease_.get(), {watched_.empty() ? "" : *watched_.begin(), version_});
-  }
+  // Requires the mutex.
+  void UpdateLease();
 
-  const std::unique_ptr<Lease> lease_;
+  const std::unique_ptr<client::KeptLease> lease_;
   const uint64_t version_;
-  std::mutex mutex_;
-  std::set<std::string> watched_;
+  mutable std::mutex mutex_;
+  std::map<std::string, State> claims_;
+  bool reusable_ = true;
 };
 
 }  // namespace kvd::recipes

@@ -1,122 +1,109 @@
 #include "client/lib/recipes/place.h"
 
-#include <algorithm>
-#include <charconv>
-
 #include "absl/strings/str_cat.h"
-#include "client/lib/kv/kept_lease.h"
+#include "client/lib/kv/recipe_call.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "proto/types/timestamp.h"
 
 namespace kvd::recipes {
 namespace {
 
-// The cluster's time in microseconds, with the timestamp's counter in place of the fraction of a
-// millisecond. It has 16 digits, and is exact as a double, until the year 2255.
-uint64_t NumberAt(Timestamp time) {
-  uint64_t millis = MillisOf(time);
-  uint64_t counter = time.value() - TimestampFromMillis(millis).value();
-  return millis * 1'000 + std::min<uint64_t>(counter, 999);
+absl::Status LeaseLostError() {
+  return absl::AbortedError("this client's lease has expired or was revoked: try again");
 }
 
-// The timestamp of a read of the key: it is at or above the key's last write or deletion.
-absl::StatusOr<Timestamp> TimeAt(Client* client, const std::string& key) {
-  auto scanner = client->Scan({.start = key, .end = key + '\0', .keys_only = true});
-  while (scanner->Next()) {
-  }
-  if (!scanner->status().ok()) return scanner->status();
-  return Timestamp(scanner->timestamp());
+// Only a release that has deleted the key proves that the lease has none.
+void EndLease(client::KeptLease& lease, const absl::StatusOr<ResponseItem>& response) {
+  response.ok() && response->release().released() ? lease.Recycle() : lease.RevokeLater();
 }
 
-// The counter orders places, also those of clients that only increment it. A delete or a restore
-// can lower it; the clock keeps numbers from repeating then.
-absl::StatusOr<uint64_t> IssueNumber(Client* client, const std::string& counter, Transaction& t) {
-  auto value = t.Get(counter);
-  if (!value.ok()) return value.status();
-  if (!value->has_value()) {
-    // A scan also conflicts with a counter that is created and deleted again before the commit.
-    auto absent = t.Scan(counter, counter + '\0');
-    if (!absent.ok()) return absent.status();
+// Returns the response that has the turn, or the last one of the wait.
+absl::StatusOr<v1::AcquireResponse> AwaitTurn(client::ClientImpl* client,
+                                              v1::AcquireRequest request, const Lease& lease,
+                                              client::RecipeWait* wait) {
+  request.set_lease_id(lease.id());
+  while (true) {
+    *request.mutable_wait() = wait->Next();
+    auto response = client::CallRecipe<kv::Acquire>(client, request);
+    if (!response.ok() || response->acquired() || wait->over()) return response;
+    if (!lease.Holds()) return LeaseLostError();
+    request.set_number(response->number());
   }
-  std::string text = value->value_or("0");
-  uint64_t last = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), last);
-  if (error != std::errc() || end != text.data() + text.size() || last >= kNumberMax) {
-    return absl::FailedPreconditionError(absl::StrCat("key ", Printable(counter), " has the value ",
-                                                      Printable(text), ", not a number below ",
-                                                      kNumberMax));
-  }
-  auto now = TimeAt(client, counter);
-  if (!now.ok()) return now.status();
-  uint64_t number = std::max(last + 1, NumberAt(*now));
-  t.Put(counter, std::to_string(number));
-  return number;
 }
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Place>> Place::Take(Client* client, std::string_view name, char kind,
-                                                   const HoldOptions& options) {
-  std::unique_ptr<Place> place(new Place(client, name));
-  LeaseOptions lease;
-  lease.ttl = options.ttl;
-  lease.on_lost = options.on_lost;
-  auto granted = client->Grant(lease);
-  if (!granted.ok()) return granted.status();
-  place->lease_ = *std::move(granted);
-  auto take = [&](Transaction& t) -> absl::Status {
-    auto number = IssueNumber(client, CounterOf(name), t);
-    if (!number.ok()) return number.status();
-    place->number_ = *number;
-    place->key_ = NumberedKey(LineOf(name), *number);
-    return t.PutWithLease(place->key_, kind + options.owner, place->lease_->id());
-  };
-  absl::Status taken = client->Transact(take);
-  if (!taken.ok()) return taken;
+absl::StatusOr<std::unique_ptr<Place>> Place::Acquire(Client* client, v1::AcquireRequest request,
+                                                      const HoldOptions& options) {
+  auto impl = client::ClientImpl::Of(client);
+  if (!impl.ok()) return impl.status();
+  (*impl)->AwaitReleases(request.name());
+  client::RecipeWait wait(options.wait);
+  request.set_owner(options.owner);
+  absl::StatusOr<std::unique_ptr<client::KeptLease>> lease;
+  absl::StatusOr<v1::AcquireResponse> response;
+  for (bool pooled : {true, false}) {
+    lease = (*impl)->LeaseForHold(options.ttl, pooled);
+    if (!lease.ok()) return lease.status();
+    response = AwaitTurn(*impl, request, **lease, &wait);
+    if (!absl::IsNotFound(response.status())) break;
+  }
+  if (!response.ok()) return response.status();
+  auto place = std::make_unique<Place>(*impl, request.name(), *response, *std::move(lease));
+  if (!response->acquired()) {
+    // Otherwise the places behind would wait for this one until its lease ends.
+    response->number() != 0 ? place->Release().IgnoreError() : place->NoteDeleted();
+    const std::string& holder = response->holder();
+    return absl::DeadlineExceededError(absl::StrCat(
+        Printable(request.name()), " is held", holder.empty() ? "" : " by " + Printable(holder)));
+  }
+  if (request.mode() == v1::AcquireRequest::PARTY) return place;
+  if (!place->lease_->SetOnLost(options.on_lost)) return LeaseLostError();
+  place->lease_->DependOn({response->key(), response->version()});
   return place;
 }
 
-absl::Status Place::Await(const Turn& turn, std::chrono::milliseconds wait) {
-  Clock::time_point until = EndOf(wait);
-  // With this place: it must exist in the snapshot in which its turn has come.
-  EntryQuery line{.prefix = LineOf(name_),
-                  .last = number_,
-                  .limit = turn.last_only ? 2 : turn.limit,
-                  .reverse = turn.last_only};
-  while (true) {
-    auto read = ReadEntries(client_, line);
-    if (!read.ok()) return read.status();
-    if (!lease_->Holds())
-      return absl::AbortedError("this client's lease has expired or was revoked: try again");
-    std::vector<Entry>& ahead = read->rows;
-    bool cut_off = !line.reverse && line.limit != 0 && ahead.size() == line.limit;
-    auto own = std::find_if(ahead.begin(), ahead.end(),
-                            [this](const Entry& entry) { return entry.number == number_; });
-    if (own != ahead.end()) {
-      version_ = own->value.version;
-      ahead.erase(own);
-    } else if (!cut_off) {
-      return absl::AbortedError(
-          absl::StrCat("key ", Printable(key_), " was deleted while waiting: try again"));
-    }
-    if (turn.has_come(ahead)) {
-      client::DependOn(lease_.get(), {key_, version_});
-      return absl::OkStatus();
-    }
-    if (Clock::now() >= until) {
-      std::string_view owner = ahead.front().value.bytes;
-      owner.remove_prefix(std::min<size_t>(owner.size(), 1));
-      return absl::DeadlineExceededError(absl::StrCat(
-          Printable(name_), " is held", owner.empty() ? "" : " by ", Printable(owner)));
-    }
-    EntryQuery watched{
-        .prefix = line.prefix, .first = turn.last_only ? ahead.front().number : 0, .last = number_};
-    AwaitChange(client_, {watched}, read->timestamp, until);
-  }
+Place::Place(client::ClientImpl* client, const std::string& name,
+             const v1::AcquireResponse& entered, std::shared_ptr<client::KeptLease> lease)
+    : client_(client), key_(entered.key()), lease_(std::move(lease)) {
+  v1::ReleaseRequest* release = release_.mutable_release();
+  release->set_name(name);
+  release->set_number(entered.number());
+  release->set_version(entered.version());
+  release->set_lease_id(lease_->id());
 }
 
-Clock::time_point Place::HeldUntil() const {
-  return dynamic_cast<const client::KeptLease&>(*lease_).HeldUntil();
+Place::~Place() {
+  if (!BeginRelease()) return;
+  client_->ReleaseLater(std::move(release_),
+                        [lease = lease_](const auto& response) { EndLease(*lease, response); });
+}
+
+bool Place::BeginRelease() {
+  if (released_.exchange(true)) return false;
+  lease_->SetOnLost(nullptr);
+  lease_->DependOn({});
+  return true;
+}
+
+void Place::NoteDeleted() {
+  if (BeginRelease()) lease_->Recycle();
+}
+
+absl::Status Place::Revoke() {
+  BeginRelease();
+  return lease_->Revoke();
+}
+
+absl::Status Place::Release() {
+  if (absl::Status may = client_->CheckMayWait("Release"); !may.ok()) return may;
+  if (!BeginRelease()) return lease_->Revoke();
+  auto response = client_->CallRecipe("Release", release_);
+  const bool timed_out =
+      IsOutcomeUnknown(response.status()) || absl::IsDeadlineExceeded(response.status());
+  // A user who has lost the permission for the lock can still revoke the lease.
+  if (!response.ok() && !timed_out) return lease_->Revoke();
+  EndLease(*lease_, response);
+  return response.status();
 }
 
 }  // namespace kvd::recipes

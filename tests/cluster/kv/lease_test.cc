@@ -132,7 +132,7 @@ TEST_F(Leases, APausedHolderLosesItsLockAndCanNotWriteAnyMore) {
   auto refused = AcquireLock(client_.get(), "locks/a", {.wait = milliseconds(500)});
   EXPECT_TRUE(absl::IsDeadlineExceeded(refused.status())) << refused.status();
   // Nobody has to wait for a place that was given up, nor for that of a program that has ended.
-  EXPECT_EQ(client_->Leases()->size(), 1u);
+  EXPECT_TRUE(MiniCluster::Await([&] { return client_->Leases()->size() == 1; }));
 
   kill(holder, SIGSTOP);
   auto next = AcquireLock(client_.get(), "locks/a", {.wait = seconds(20)});
@@ -204,8 +204,8 @@ TEST_F(Leases, WorkOfAProgramThatIsGoneIsDoneByAnother) {
   EXPECT_EQ((*second)->value(), "1");
   EXPECT_TRUE((*first)->Done().ok());
   // It may be that the program was cut off: its lease ends, and what it says then does not count.
-  ASSERT_TRUE(client_->Revoke(client_->Leases()->at(0).id).ok());
-  ASSERT_TRUE(client_->Leases()->empty() || client_->Revoke(client_->Leases()->at(0).id).ok());
+  const std::vector<LeaseInfo> leases = client_->Leases().value();
+  for (const LeaseInfo& lease : leases) ASSERT_TRUE(client_->Revoke(lease.id).ok());
   auto again = TakeWork(client_.get(), "jobs");
   ASSERT_TRUE(again.ok()) << again.status();
   EXPECT_EQ((*again)->value(), "1");

@@ -1,19 +1,17 @@
 // Recipes together with bursts of writes, deletes of their keys, and other names.
 #include "kvd/recipes.h"
 
-#include <algorithm>
 #include <atomic>
 #include <future>
-#include <iterator>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "client/lib/recipes/queue_line.h"
 #include "gtest/gtest.h"
 #include "kvd/queue.h"
 #include "tests/cluster/harness/mini_cluster.h"
+#include "tests/cluster/kv/forwarding_client.h"
 
 namespace kvd {
 namespace {
@@ -50,6 +48,19 @@ class Recipes : public testing::Test {
       EXPECT_TRUE((*work)->Done().ok());
     }
     return values;
+  }
+  // The lease that the key of a lock or a claim is put with; 0 if there is none.
+  uint64_t LeaseOf(const Held& held) {
+    for (uint64_t id : LeaseIds()) {
+      if (client_->Leases(id).value().at(0).keys == std::vector{held.StillHeld().key}) return id;
+    }
+    return 0;
+  }
+  std::set<uint64_t> LeaseIds() {
+    const std::vector<LeaseInfo> leases = client_->Leases().value();
+    std::set<uint64_t> ids;
+    for (const LeaseInfo& lease : leases) ids.insert(lease.id);
+    return ids;
   }
   // Returns when a lease that nothing renews has expired.
   void OutlastLease(milliseconds ttl) {
@@ -114,20 +125,12 @@ TEST_F(Recipes, AWaiterWhoseKeyIsDeletedDoesNotGetTheLock) {
 }
 
 TEST_F(Recipes, AWorkerWhoseLeaseEndsDuringTheWaitStillGetsWork) {
-  auto ids = [&] {
-    std::set<uint64_t> all;
-    auto leases = client_->Leases();
-    EXPECT_TRUE(leases.ok()) << leases.status();
-    if (leases.ok())
-      for (const LeaseInfo& lease : *leases) all.insert(lease.id);
-    return all;
-  };
-  const std::set<uint64_t> others = ids();
+  const std::set<uint64_t> others = LeaseIds();
   auto taking = std::async(std::launch::async, [&] {
     return TakeWork(client_.get(), "expiring", {.wait = milliseconds(60'000)});
   });
   EXPECT_TRUE(MiniCluster::Await([&] {
-    for (uint64_t id : ids())
+    for (uint64_t id : LeaseIds())
       if (!others.contains(id)) return client_->Revoke(id).ok();
     return false;
   }));
@@ -209,7 +212,7 @@ TEST_F(Recipes, PeekAndTakeBatchHandleMoreThanOneResponseHolds) {
   WorkQueue queue(client_.get(), "large");
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(queue.Push(std::string(5 << 20, 'x')).ok());
   EXPECT_EQ(queue.Peek(4).value().size(), 4u);
-  EXPECT_EQ(queue.TakeBatch(4).value().size(), 2u);
+  EXPECT_EQ(queue.TakeBatch(4).value().at(0)->value().size(), size_t{5} << 20);
 }
 
 TEST_F(Recipes, TheLargestItemIsRetriedWithoutItsDelay) {
@@ -219,18 +222,97 @@ TEST_F(Recipes, TheLargestItemIsRetriedWithoutItsDelay) {
   EXPECT_EQ(queue.Length().value().ready, 1u);
 }
 
-TEST_F(Recipes, WaitersOfOneProcessHaveDifferentKeys) {
-  constexpr size_t kThreads = 4, kEach = 20'000;
-  auto choose = [] {
-    std::vector<uint64_t> numbers(kEach);
-    std::ranges::generate(numbers, recipes::NextWaiterNumber);
-    return numbers;
-  };
-  std::vector<std::future<std::vector<uint64_t>>> threads(kThreads);
-  for (auto& thread : threads) thread = std::async(std::launch::async, choose);
-  std::set<uint64_t> all;
-  for (auto& thread : threads) std::ranges::copy(thread.get(), std::inserter(all, all.end()));
-  EXPECT_EQ(all.size(), kThreads * kEach);
+TEST_F(Recipes, SuccessiveHoldsShareALeaseUntilItIsIdle) {
+  WorkQueue queue(client_.get(), "pooled");
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(queue.Push(value).ok());
+  auto lock = AcquireLock(client_.get(), "pooling").value();
+  const uint64_t lease = LeaseOf(*lock);
+  ASSERT_NE(lease, 0u);
+  ASSERT_TRUE(lock->Release().ok());
+  auto item = queue.Take().value();
+  EXPECT_EQ(LeaseOf(*item), lease);
+  // The earlier hold neither has nor ends the lease of the later one.
+  EXPECT_FALSE(lock->Holds());
+  EXPECT_TRUE(lock->Release().ok());
+  lock.reset();
+  ASSERT_TRUE(client_->Transact([&](Transaction& t) { return item->DoneIn(t); }).ok());
+  item = queue.Take().value();
+  EXPECT_EQ(LeaseOf(*item), lease);
+  EXPECT_TRUE(item->Done().ok());
+  EXPECT_TRUE(MiniCluster::Await([&] { return !LeaseIds().contains(lease); }));
+}
+
+TEST_F(Recipes, APooledLeaseThatHasEndedIsReplaced) {
+  const HoldOptions now{.wait = milliseconds(0), .on_lost = [this] { ++losses_; }};
+  ASSERT_TRUE(PushWork(client_.get(), "replacing", "v").ok());
+  for (bool work : {false, false, true}) {
+    std::unique_ptr<Held> held = work ? TakeWork(client_.get(), "replacing", now).value()
+                                      : AcquireLock(client_.get(), "replaced", now).value();
+    const uint64_t lease = LeaseOf(*held);
+    ASSERT_TRUE(held->Release().ok());
+    ASSERT_TRUE(client_->Revoke(lease).ok());
+  }
+  EXPECT_EQ(losses_, 0);
+}
+
+TEST_F(Recipes, ADestructorReleasesBeforeTheNextCallAndAClientLeavesNoLease) {
+  const std::set<uint64_t> others = LeaseIds();
+  auto brief = cluster_->Connect(seconds(60));
+  const HoldOptions now{.ttl = seconds(600), .wait = milliseconds(0)};
+  ASSERT_TRUE(PushWork(brief.get(), "dropped", "v").ok());
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_EQ(AcquireLock(brief.get(), "scoped", now).status(), absl::OkStatus());
+    ASSERT_EQ(TakeWork(brief.get(), "dropped", now).status(), absl::OkStatus());
+  }
+  brief.reset();
+  for (uint64_t lease : LeaseIds()) EXPECT_TRUE(others.contains(lease));
+}
+
+TEST_F(Recipes, AReturnedItemKeepsItsPositionAndItsAttempts) {
+  WorkQueue queue(client_.get(), "returned");
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(queue.Push(value).ok());
+  auto first = queue.Take().value();
+  ASSERT_EQ(first->Return(), absl::OkStatus());
+  auto again = queue.Take().value();
+  EXPECT_EQ(again->value(), "a");
+  EXPECT_EQ(again->attempt(), 1u);
+  EXPECT_TRUE(absl::IsFailedPrecondition(first->Return()));
+  EXPECT_TRUE(again->Done().ok());
+}
+
+TEST_F(Recipes, ACallThatWasNeverSentCanBeRepeated) {
+  ASSERT_TRUE(PushWork(client_.get(), "unsent", "v").ok());
+  auto work = TakeWork(client_.get(), "unsent").value();
+  std::promise<absl::Status> in_callback;
+  client_->AsyncGet("k", {}, [&](const auto&) { in_callback.set_value(work->Done()); });
+  EXPECT_TRUE(absl::IsFailedPrecondition(in_callback.get_future().get()));
+  EXPECT_TRUE(work->Holds());
+  EXPECT_TRUE(work->Done().ok());
+}
+
+TEST_F(Recipes, AReplacedItemIsNotCompletedAndItsClaimIsFreed) {
+  WorkQueue queue(client_.get(), "undone");
+  for (const char* value : {"a", "b"}) ASSERT_TRUE(queue.Push(value).ok());
+  auto items = queue.TakeBatch(2, {.ttl = seconds(600)}).value();
+  ASSERT_TRUE(client_->Put("undone/0000000000000001", "other").ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      client_->Transact([&](Transaction& t) { return items[0]->DoneIn(t); })));
+  EXPECT_TRUE(absl::IsAborted(items[0]->Done()));
+  EXPECT_EQ(queue.Take({.wait = seconds(60)}).value()->value(), "other");
+  EXPECT_TRUE(items[1]->Done().ok());
+}
+
+TEST_F(Recipes, AProgramsOwnClientClassWorksUnlessItChangesTheKeys) {
+  ForwardingClient plain(client_.get(), std::nullopt), wrapping(client_.get(), ""),
+      prefixing(client_.get(), "tenant/");
+  for (Client* own : {&plain, &wrapping}) {
+    WorkQueue queue(own, "forwarded");
+    ASSERT_EQ(own->Transact([&](Transaction& t) { return queue.PushIn(t, "v"); }),
+              absl::OkStatus());
+    EXPECT_TRUE(queue.Take().value()->Done().ok());
+    EXPECT_TRUE(AcquireLock(own, "forwarding").value()->Release().ok());
+  }
+  EXPECT_TRUE(absl::IsUnimplemented(AcquireLock(&prefixing, "forwarding").status()));
 }
 
 TEST_F(Recipes, WaitingWorkersEachGetAnotherItem) {
@@ -246,13 +328,12 @@ TEST_F(Recipes, WaitingWorkersEachGetAnotherItem) {
   std::vector<std::future<std::string>> workers(kWorkers);
   for (size_t i = 0; i < kWorkers; ++i)
     workers[i] = std::async(std::launch::async, take, i % 2 == 0);
-  EXPECT_TRUE(MiniCluster::Await([&] { return Count("line!?") == kWorkers; }))
-      << Count("line!?") << " waiters";
+  EXPECT_TRUE(MiniCluster::Await([&] { return LeaseIds().size() >= kWorkers; }));
   for (size_t i = 0; i < kWorkers; ++i) ASSERT_TRUE(queue.Push(std::to_string(i)).ok());
   std::set<std::string> values;
   for (auto& worker : workers) values.insert(worker.get());
   EXPECT_EQ(values.size(), kWorkers);
-  EXPECT_EQ(Count("line"), 1u) << "only the counter remains";
+  EXPECT_EQ(Count("line/") + Count("line!0") + Count("line!#"), 0u);
 }
 
 TEST_F(Recipes, LocksAndElectionsOfNestedNamesAreIndependent) {
