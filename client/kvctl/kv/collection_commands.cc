@@ -1,10 +1,10 @@
-// collection list, show, create-index, drop-index, verify and repair.
+// collection list, show, clear, create-index, drop-index, verify and repair.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/restore_checks.h"
-#include "client/lib/collection/definition.h"
+#include "client/lib/collection/collection_keys.h"
 #include "client/lib/collection/list.h"
 
 namespace kvd::kvctl {
@@ -19,14 +19,20 @@ void ListCollections(Context& context, const std::string& prefix) {
   for (const std::string& name : names) std::cout << Escape(name) << "\n";
 }
 
+const char* IndexStateName(IndexInfo::State state) {
+  if (state == IndexInfo::State::kReady) return "ready";
+  return state == IndexInfo::State::kBuilding ? "building" : "dropping";
+}
+
 void ShowCollection(Context& context, const std::string& name) {
   Client* client = OrFail(context.client());
   const collection::Keys keys(name);
   std::vector<std::vector<std::string>> rows = {{"index", "fields", "unique", "state", "entries"}};
   std::vector<std::string> objects;
-  for (const auto& [index, info] : OrFail(Collection(client, name).Indexes())) {
+  const CollectionInfo described = OrFail(Collection(client, name).Describe());
+  for (const auto& [index, info] : described.indexes) {
     uint64_t entries = OrFail(CountKeysIn(client, keys.EntriesOf(index)));
-    const char* state = collection::StateName(info.state);
+    const char* state = IndexStateName(info.state);
     rows.push_back({index, Escape(absl::StrJoin(info.options.fields, ", ")),
                     info.options.unique ? "yes" : "no", state, std::to_string(entries)});
     objects.push_back(absl::StrCat(
@@ -37,7 +43,7 @@ void ShowCollection(Context& context, const std::string& name) {
   uint64_t records = OrFail(CountKeysIn(client, keys.records()));
   if (context.json()) {
     std::cout << "{\"records\": " << records << ", \"indexes\": [" << absl::StrJoin(objects, ", ")
-              << "]}\n";
+              << "], \"needs_repair\": " << (described.needs_repair ? "true" : "false") << "}\n";
   } else {
     std::cout << "records: " << records << "\n" << (objects.empty() ? "no indexes\n" : Table(rows));
   }
@@ -62,15 +68,24 @@ int VerifyCollection(const Context& context, const Collection& records, bool rep
 
 }  // namespace
 
+void WarnOfRepair(const Collection& records) {
+  std::cout.flush();
+  std::cerr << "kvctl: warning: " << collection::Keys(records.name()).RepairWarning() << "\n";
+}
+
 CLI::App* AddCollectionCommand(CLI::App* group, Context& context, const char* name,
-                               const char* help,
-                               const std::function<void(const Collection&)>& run) {
+                               const char* help, const std::function<void(const Collection&)>& run,
+                               bool warns) {
   auto argument = std::make_shared<std::string>();
   CLI::App* command = group->add_subcommand(name, help);
   command->add_option("name", *argument, "The collection")->required();
-  return command->callback([&context, argument, run] {
+  return command->callback([&context, argument, run, warns] {
     try {
-      run(Collection(OrFail(context.client()), OrFail(context.Bytes(*argument))));
+      const Collection records(OrFail(context.client()), OrFail(context.Bytes(*argument)));
+      run(records);
+      // The command has succeeded, even if the user may not read the definition.
+      if (warns && records.Describe().value_or(CollectionInfo()).needs_repair)
+        WarnOfRepair(records);
     } catch (Failure& failure) {
       // A unique violation is a refusal in the current state.
       if (absl::IsAlreadyExists(failure.status))
@@ -91,12 +106,19 @@ void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code) {
       group->add_subcommand("list", "List the collections; scans all keys outside of them");
   list->add_option("prefix", *prefix, "Only names that start with this");
   list->callback([&context, prefix] { ListCollections(context, OrFail(context.Bytes(*prefix))); });
-  auto add = std::bind_front(AddCollectionCommand, group, std::ref(context));
+  auto add = [&](const char* name, const char* help, const auto& run) {
+    return AddCollectionCommand(group, context, name, help, run);
+  };
   add("show", "Show the indexes, and count the records",
       [&context](const Collection& records) { ShowCollection(context, records.name()); });
   AddRecordCommands(group, context);
+  add("clear", "Delete all records, and keep the indexes", [&context](const Collection& records) {
+    const uint64_t deleted = OrFail(records.Clear());
+    std::cout << (context.json() ? absl::StrCat("{\"deleted\": ", deleted, "}\n")
+                                 : absl::StrCat("deleted ", deleted, " records\n"));
+  })->footer("The records are deleted in steps: after an error, some of them may be left.");
 
-  CLI::App* create = add("create-index", "Build an index online, or continue an interrupted build",
+  CLI::App* create = add("create-index", "Build an index online, and wait until it is ready",
                          [&context, index, options](const Collection& records) {
                            OrFail(records.CreateIndex(*index, *options));
                            std::cout << (context.json() ? "{}\n" : "OK\n");

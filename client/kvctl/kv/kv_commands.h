@@ -29,6 +29,10 @@ void AddLeaseCommands(CLI::App& app, Context& context);
 void AddLockCommand(CLI::App& app, Context& context, int* exit_code);
 // elect_command.cc
 void AddElectCommand(CLI::App& app, Context& context);
+// queue_commands.cc
+void AddQueueCommands(CLI::App& app, Context& context, int* exit_code);
+// worker_commands.cc
+void AddWorkerCommands(CLI::App* group, Context& context, int* exit_code);
 // kv_delete_command.cc
 void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code);
 // ttl_commands.cc
@@ -38,9 +42,12 @@ void AddTupleCommands(CLI::App& app, Context& context);
 void AddTuplesFlag(CLI::App* command, bool* tuples);
 // collection_commands.cc
 void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code);
-// Adds a command whose first argument is a collection's name.
+// Adds a command whose first argument is a collection's name. With `warns`, it then asks whether
+// the collection needs a repair.
 CLI::App* AddCollectionCommand(CLI::App* group, Context& context, const char* name,
-                               const char* help, const std::function<void(const Collection&)>& run);
+                               const char* help, const std::function<void(const Collection&)>& run,
+                               bool warns = true);
+void WarnOfRepair(const Collection& records);
 // record_commands.cc
 void AddRecordCommands(CLI::App* group, Context& context);
 

@@ -1,5 +1,6 @@
-// collection get, put, delete and find.
+// collection get, put, patch, delete and find.
 #include <algorithm>
+#include <utility>
 
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/kv/tuple_text.h"
@@ -11,7 +12,7 @@ namespace {
 struct FindRecordsArgs {
   std::string index;
   std::vector<std::string> values;
-  IndexQuery bounds;
+  std::optional<std::string> start, end;
   uint64_t limit = 0;
   bool reverse = false;
 };
@@ -20,14 +21,26 @@ void ShowRecordJson(const std::string& id, const std::string& json) {
   std::cout << "{" << JsonBytes("id", id) << ", " << JsonBytes("value", json) << "}\n";
 }
 
+void ShowRecord(const Context& context, const std::string& id,
+                const std::optional<std::string>& json) {
+  if (!json) throw Failure{absl::NotFoundError("no such record: " + Escape(id))};
+  if (context.json()) return ShowRecordJson(id, *json);
+  std::cout << *json << "\n";
+}
+
 void FindRecords(const Context& context, const Collection& records, const FindRecordsArgs& args) {
-  IndexQuery query = args.bounds;
-  for (const std::string& value : args.values) query.values.push_back(ParseValueArgument(value));
+  IndexQuery query;
+  for (const std::string& value : args.values)
+    query.values.push_back(OrFail(ParseIndexValue(value)));
+  if (args.start) query.start = OrFail(ParseIndexValue(*args.start));
+  if (args.end) query.end = OrFail(ParseIndexValue(*args.end));
+  bool warned = false;
   PageOptions page{.reverse = args.reverse};
   uint64_t left = args.limit == 0 ? UINT64_MAX : args.limit;
   do {
     page.limit = std::min(page.limit, left);
-    RecordPage found = OrFail(records.Find(args.index, query, page));
+    CheckedRecordPage found = OrFail(records.FindChecked(args.index, query, page));
+    if (found.needs_repair && !std::exchange(warned, true)) WarnOfRepair(records);
     for (const auto& [id, json] : found.records) {
       if (context.json()) {
         ShowRecordJson(id, json);
@@ -44,14 +57,15 @@ void AddFindRecords(CLI::App* group, Context& context) {
   auto args = std::make_shared<FindRecordsArgs>();
   CLI::App* find = AddCollectionCommand(
       group, context, "find", "List records in the order of an index, as ID TAB JSON",
-      [&context, args](const Collection& records) { FindRecords(context, records, *args); });
+      [&context, args](const Collection& records) { FindRecords(context, records, *args); },
+      /*warns=*/false);
   find->add_option("index", args->index, "The index's name")->required();
   find->add_option("value", args->values, "The values of its first fields")->type_name("VALUES");
   find->add_option_function<std::string>(
-      "--start", [args](const std::string& text) { args->bounds.start = ParseValueArgument(text); },
+      "--start", [args](const std::string& text) { args->start = text; },
       "Lower bound of the next field (inclusive)");
   find->add_option_function<std::string>(
-      "--end", [args](const std::string& text) { args->bounds.end = ParseValueArgument(text); },
+      "--end", [args](const std::string& text) { args->end = text; },
       "Upper bound of the next field (exclusive)");
   find->add_option("--limit", args->limit, "Maximum number of records (0: unlimited)");
   find->add_flag("--reverse", args->reverse, "In descending order");
@@ -65,6 +79,7 @@ void AddFindRecords(CLI::App* group, Context& context) {
 void AddRecordCommands(CLI::App* group, Context& context) {
   auto id = std::make_shared<std::string>();
   auto json = std::make_shared<std::string>();
+  auto ttl_ms = std::make_shared<uint64_t>(0);
   auto add = [&](const char* name, const char* help,
                  const std::function<void(const Collection&, const std::string&)>& run) {
     CLI::App* command = AddCollectionCommand(group, context, name, help,
@@ -75,17 +90,26 @@ void AddRecordCommands(CLI::App* group, Context& context) {
     return command;
   };
   add("get", "Print a record", [&context](const Collection& records, const std::string& key) {
-    std::optional<std::string> record = OrFail(records.Get(key));
-    if (!record) throw Failure{absl::NotFoundError("no such record: " + Escape(key))};
-    if (context.json()) return ShowRecordJson(key, *record);
-    std::cout << *record << "\n";
+    ShowRecord(context, key, OrFail(records.Get(key)));
   });
   CLI::App* put = add("put", "Insert or replace a record",
-                      [&context, json](const Collection& records, const std::string& key) {
-                        OrFail(records.Put(key, OrFail(context.Bytes(*json))));
+                      [&context, json, ttl_ms](const Collection& records, const std::string& key) {
+                        OrFail(records.PutWithTtl(key, OrFail(context.Bytes(*json)),
+                                                  std::chrono::milliseconds(*ttl_ms)));
                         std::cout << (context.json() ? "{}\n" : "OK\n");
                       });
   put->add_option("json", *json, "A JSON object")->required();
+  put->add_option("--ttl-ms", *ttl_ms, "Time to live, in milliseconds (0: never expires)");
+  CLI::App* patch =
+      add("patch", "Change some fields of a record, and print the result",
+          [&context, json, ttl_ms](const Collection& records, const std::string& key) {
+            ShowRecord(context, key,
+                       OrFail(records.Patch(key, OrFail(context.Bytes(*json)),
+                                            std::chrono::milliseconds(*ttl_ms))));
+          });
+  patch->add_option("json", *json, "A JSON merge patch (RFC 7396); null removes a field")
+      ->required();
+  patch->add_option("--ttl-ms", *ttl_ms, "New time to live, in milliseconds (0: unchanged)");
   add("delete", "Delete a record", [&context](const Collection& records, const std::string& key) {
     if (!OrFail(records.Delete(key)))
       throw Failure{absl::NotFoundError("no such record: " + Escape(key))};

@@ -84,15 +84,34 @@ std::string KeyForJson(std::string_view key, bool tuples) {
   return JsonBytes("key", key) + (text ? ", " + JsonBytes("key_tuple", *text) : "");
 }
 
-tuple::Element ParseValueArgument(const std::string& text) {
-  JsonTupleBuilder builder;
-  if (nlohmann::json::sax_parse(text, &builder)) return builder.open.front().front();
-  return text;
+absl::StatusOr<tuple::Element> ParseIndexValue(const std::string& text) {
+  // The parser would skip a byte order mark, and stop at a zero byte.
+  if (text.starts_with("\xef\xbb\xbf") || text.find('\0') != text.npos) return text;
+  try {
+    const auto json = nlohmann::json::parse(text);
+    if (json.is_null()) return nullptr;
+    if (json.is_boolean()) return tuple::Element(json.get<bool>());
+    if (json.is_string()) return json.get<std::string>();
+    if (json.is_number_unsigned()) return tuple::Element(json.get<uint64_t>());
+    if (json.is_number_integer()) return tuple::Element(json.get<int64_t>());
+    if (json.is_number_float()) return tuple::Element(json.get<double>());
+  } catch (const nlohmann::json::parse_error&) {
+    if (!text.starts_with('"')) return text;
+  } catch (const nlohmann::json::out_of_range&) {
+    // The text is refused below: no record can have this number.
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat(Printable(text),
+                   " is not null, a boolean, a finite number or a valid JSON string; to search "
+                   "for this text, write it as a JSON string"));
 }
 
 absl::StatusOr<tuple::Tuple> ParseJsonTuple(const std::string& text) {
-  tuple::Element parsed = ParseValueArgument(text);
-  if (auto* array = std::get_if<tuple::Nested>(&parsed)) return std::move(array->elements);
+  JsonTupleBuilder builder;
+  if (nlohmann::json::sax_parse(text, &builder)) {
+    if (auto* array = std::get_if<tuple::Nested>(&builder.open.front().front()))
+      return std::move(array->elements);
+  }
   return absl::InvalidArgumentError(
       absl::StrCat(Printable(text),
                    " is not a JSON array of null, booleans, strings, 64-bit numbers and at most ",

@@ -19,7 +19,8 @@ std::string KeyForJson(std::string_view key, bool tuples);
 
 // Parses a JSON array of null, booleans, strings, numbers and arrays.
 absl::StatusOr<tuple::Tuple> ParseJsonTuple(const std::string& text);
-// A JSON value; any other text is a string.
-tuple::Element ParseValueArgument(const std::string& text);
+// A JSON scalar, with the meaning that it has in a record. Other text is a string, unless it is an
+// array, an object, a number beyond the range of a double, or begins like a JSON string.
+absl::StatusOr<tuple::Element> ParseIndexValue(const std::string& text);
 
 }  // namespace kvd::kvctl

@@ -1,76 +1,69 @@
-// The methods of Collection that read and write records.
+// The methods of Collection that read and write records by their IDs.
 #include "kvd/collection.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/collection/definition.h"
-#include "client/lib/collection/read_current.h"
-#include "client/lib/collection/records.h"
-#include "client/lib/kv/transact_for.h"
-#include "client/lib/tuple/type_codes.h"
+#include "client/lib/collection/collection_keys.h"
+#include "client/lib/kv/check_options.h"
+#include "client/lib/kv/recipe_call.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "proto/types/page_token.h"
+#include "proto/foundation/encoding/utf8.h"
 
 namespace kvd {
 namespace collection {
 namespace {
 
-constexpr uint64_t kPageRecordsMax = 1'000;
+struct RecordWrite {
+  v1::WriteRecordRequest::Action action;
+  std::string_view id;
+  std::string_view json = {};
+  std::chrono::milliseconds ttl{0};
+};
 
-absl::Status CheckPage(const Keys& keys, const PageOptions& page) {
-  if (page.limit >= 1 && page.limit <= kPageRecordsMax) return keys.CheckName();
+absl::Status CheckRecordKey(const Keys& keys, std::string_view id) {
+  absl::Status valid = keys.CheckName();
+  valid.Update(CheckId(id));
+  return valid;
+}
+
+absl::Status CheckRecordWrite(const Keys& keys, const RecordWrite& write) {
+  absl::Status valid = CheckRecordKey(keys, write.id);
+  valid.Update(client::CheckTtl({.ttl = write.ttl}));
+  if (!valid.ok()) return valid;
+  if (write.action == v1::WriteRecordRequest::PATCH && write.ttl == write.ttl.max())
+    return absl::InvalidArgumentError("a patch cannot remove a record's TTL: use Put");
+  if (IsUtf8(write.json)) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat("limit is ", page.limit, ", it must be 1 to ", kPageRecordsMax));
+      absl::StrCat("record ", Printable(write.id), " is invalid: it is not valid UTF-8"));
 }
 
-absl::StatusOr<Transaction::Rows> ReadPage(Transaction& t, const Keys& keys, const KeyRange& range,
-                                           const PageOptions& page) {
-  if (absl::Status valid = CheckPage(keys, page); !valid.ok()) return valid;
-  auto rest = NarrowScanRange(range, "", page.page_token, page.reverse);
-  if (!rest.ok()) return rest.status();
-  return page.reverse ? t.ScanReverse(rest->start, rest->end, page.limit)
-                      : t.Scan(rest->start, rest->end, page.limit);
+// `transaction` may be null.
+absl::StatusOr<v1::WriteRecordResponse> WriteRecord(Client* client, Transaction* transaction,
+                                                    const std::string& name,
+                                                    const RecordWrite& write) {
+  const Keys keys(name);
+  if (absl::Status valid = CheckRecordWrite(keys, write); !valid.ok()) return valid;
+  auto impl = client::ClientImpl::Of(client);
+  if (!impl.ok()) return impl.status();
+  v1::WriteRecordRequest request;
+  request.set_name(name);
+  request.set_id(std::string(write.id));
+  request.set_action(write.action);
+  request.set_json(std::string(write.json));
+  if (client::IsFinite(write.ttl)) request.set_ttl_ms(static_cast<uint64_t>(write.ttl.count()));
+  for (auto& [index, definition] : (*impl)->collections().Declared(keys.name()))
+    *request.add_declared() = std::move(definition);
+  return client::CallRecipeIn<kv::WriteRecord>(*impl, transaction, std::move(request));
 }
 
-std::string NextPageToken(const Transaction::Rows& rows, const PageOptions& page) {
-  return rows.size() < page.limit ? "" : PageTokenAfter(rows.back().first, page.reverse);
+absl::StatusOr<bool> Existed(const absl::StatusOr<v1::WriteRecordResponse>& response) {
+  if (!response.ok()) return response.status();
+  return response->existed();
 }
 
-// All packed values of the same JSON type as this one.
-KeyRange RangeOfType(const std::string& packed) {
-  const bool boolean = packed[0] == tuple::kFalse || packed[0] == tuple::kTrue;
-  const char first = boolean ? static_cast<char>(tuple::kFalse) : packed[0];
-  return {std::string(1, first), std::string(1, static_cast<char>(first + (boolean ? 2 : 1)))};
-}
-
-absl::StatusOr<KeyRange> RangeOfQuery(const Keys& keys, const NamedIndex& index,
-                                      const IndexQuery& query) {
-  size_t used = query.values.size() + (query.start || query.end ? 1 : 0);
-  if (size_t fields = index.second.options.fields.size(); used > fields) {
-    return absl::InvalidArgumentError(absl::StrCat("the query uses ", used, " fields, but index ",
-                                                   Printable(index.first), " has ", fields));
-  }
-  auto values = PackValues(query.values);
-  auto start = query.start ? PackValues({*query.start}) : std::string();
-  auto end = query.end ? PackValues({*query.end}) : std::string("\xff");
-  for (const auto* packed : {&values, &start, &end}) {
-    if (!packed->ok()) return packed->status();
-  }
-  if (query.start && !query.end) end = RangeOfType(*start).end;
-  if (query.end && !query.start) start = RangeOfType(*end).start;
-  if (*end < *start) return absl::InvalidArgumentError("the query's end is below its start");
-  std::string base = keys.EntriesOf(index.first).start + *values;
-  return KeyRange{base + *start, base + *end};
-}
-
-absl::StatusOr<RecordPage> CurrentPage(
-    Client* client, const std::function<absl::StatusOr<RecordPage>(Transaction&)>& read) {
-  absl::StatusOr<RecordPage> page;
-  absl::Status status = ReadCurrent(client, [&](Transaction& t) {
-    page = read(t);
-    return page.status();
-  });
-  if (!status.ok()) return status;
-  return page;
+absl::StatusOr<std::optional<std::string>> Patched(
+    const absl::StatusOr<v1::WriteRecordResponse>& response) {
+  if (!response.ok()) return response.status();
+  return response->existed() ? std::optional(response->json()) : std::nullopt;
 }
 
 }  // namespace
@@ -79,84 +72,75 @@ absl::StatusOr<RecordPage> CurrentPage(
 Collection::Collection(Client* client, std::string_view name) : client_(client), name_(name) {}
 
 absl::StatusOr<std::optional<std::string>> Collection::Get(std::string_view id) const {
-  return client::TransactFor(client_, [&](Transaction& t) { return GetIn(t, id); });
+  const collection::Keys keys(name_);
+  if (absl::Status valid = collection::CheckRecordKey(keys, id); !valid.ok()) return valid;
+  auto value = client_->Get(keys.Record(id));
+  if (!value.ok()) return value.status();
+  return *value ? std::optional(std::move((*value)->bytes)) : std::nullopt;
 }
 
 absl::StatusOr<std::optional<std::string>> Collection::GetIn(Transaction& transaction,
                                                              std::string_view id) const {
   const collection::Keys keys(name_);
-  absl::Status valid = keys.CheckName();
-  valid.Update(collection::CheckId(id));
-  if (!valid.ok()) return valid;
+  if (absl::Status valid = collection::CheckRecordKey(keys, id); !valid.ok()) return valid;
   return transaction.Get(keys.Record(id));
 }
 
 absl::Status Collection::Put(std::string_view id, std::string_view json) const {
-  return client_->Transact([&](Transaction& t) { return PutIn(t, id, json); });
+  return PutWithTtl(id, json, {});
 }
 
 absl::Status Collection::PutIn(Transaction& transaction, std::string_view id,
                                std::string_view json) const {
-  return WriteRecord(transaction, collection::Keys(name_), id, json).status();
+  return PutWithTtlIn(transaction, id, json, {});
+}
+
+absl::Status Collection::PutWithTtl(std::string_view id, std::string_view json,
+                                    std::chrono::milliseconds ttl) const {
+  const collection::RecordWrite put{v1::WriteRecordRequest::PUT, id, json, ttl};
+  return WriteRecord(client_, nullptr, name_, put).status();
+}
+
+absl::Status Collection::PutWithTtlIn(Transaction& transaction, std::string_view id,
+                                      std::string_view json, std::chrono::milliseconds ttl) const {
+  const collection::RecordWrite put{v1::WriteRecordRequest::PUT, id, json, ttl};
+  return WriteRecord(client_, &transaction, name_, put).status();
+}
+
+absl::StatusOr<std::optional<std::string>> Collection::Patch(std::string_view id,
+                                                             std::string_view patch,
+                                                             std::chrono::milliseconds ttl) const {
+  const collection::RecordWrite write{v1::WriteRecordRequest::PATCH, id, patch, ttl};
+  return collection::Patched(WriteRecord(client_, nullptr, name_, write));
+}
+
+absl::StatusOr<std::optional<std::string>> Collection::PatchIn(
+    Transaction& transaction, std::string_view id, std::string_view patch,
+    std::chrono::milliseconds ttl) const {
+  const collection::RecordWrite write{v1::WriteRecordRequest::PATCH, id, patch, ttl};
+  return collection::Patched(WriteRecord(client_, &transaction, name_, write));
 }
 
 absl::StatusOr<bool> Collection::Delete(std::string_view id) const {
-  return client::TransactFor(client_, [&](Transaction& t) { return DeleteIn(t, id); });
+  const collection::RecordWrite write{v1::WriteRecordRequest::DELETE, id};
+  return collection::Existed(WriteRecord(client_, nullptr, name_, write));
 }
 
 absl::StatusOr<bool> Collection::DeleteIn(Transaction& transaction, std::string_view id) const {
-  return WriteRecord(transaction, collection::Keys(name_), id, std::nullopt);
+  const collection::RecordWrite write{v1::WriteRecordRequest::DELETE, id};
+  return collection::Existed(WriteRecord(client_, &transaction, name_, write));
 }
 
-absl::StatusOr<RecordPage> Collection::Scan(const PageOptions& page) const {
-  return collection::CurrentPage(client_, [&](Transaction& t) { return ScanIn(t, page); });
-}
-
-absl::StatusOr<RecordPage> Collection::ScanIn(Transaction& transaction,
-                                              const PageOptions& page) const {
-  const collection::Keys keys(name_);
-  auto rows = collection::ReadPage(transaction, keys, keys.records(), page);
-  if (!rows.ok()) return rows.status();
-  RecordPage result{.next_page_token = collection::NextPageToken(*rows, page)};
-  for (auto& [key, json] : *rows) result.records.push_back({keys.SuffixOf(key), std::move(json)});
-  return result;
-}
-
-absl::StatusOr<RecordPage> Collection::Find(std::string_view index, const IndexQuery& query,
-                                            const PageOptions& page) const {
-  return collection::CurrentPage(client_,
-                                 [&](Transaction& t) { return FindIn(t, index, query, page); });
-}
-
-absl::StatusOr<RecordPage> Collection::FindIn(Transaction& transaction, std::string_view index,
-                                              const IndexQuery& query,
-                                              const PageOptions& page) const {
-  const collection::Keys keys(name_);
-  auto indexes = ReadStoredIndexes(transaction, keys);
-  if (!indexes.ok()) return indexes.status();
-  auto found = indexes->find(index);
-  std::string subject = absl::StrCat("index ", Printable(index), " of ", keys.Describe());
-  if (found == indexes->end()) return absl::NotFoundError(subject + " does not exist");
-  if (found->second.state != IndexInfo::State::kReady) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(subject, " is ", collection::StateName(found->second.state),
-                     "; if that was interrupted, create or drop the index again"));
+absl::StatusOr<uint64_t> Collection::Clear() const {
+  v1::ClearCollectionRequest request;
+  request.set_name(name_);
+  for (uint64_t deleted = 0;;) {
+    auto response = client::CallRecipe<kv::ClearCollection>(client_, request);
+    if (!response.ok()) return response.status();
+    deleted += response->deleted();
+    if (response->next_page_token().empty()) return deleted;
+    request.set_page_token(response->next_page_token());
   }
-  auto range = collection::RangeOfQuery(keys, *found, query);
-  if (!range.ok()) return range.status();
-  auto entries = collection::ReadPage(transaction, keys, *range, page);
-  if (!entries.ok()) return entries.status();
-  auto records = ResolveEntries(transaction, keys, {*found}, *entries);
-  if (!records.ok()) return records.status();
-  RecordPage result{.next_page_token = collection::NextPageToken(*entries, page)};
-  for (auto& record : *records) {
-    if (!record) {
-      return absl::FailedPreconditionError(
-          subject + " has an entry that does not match its record: run kvctl collection repair");
-    }
-    result.records.push_back(*std::move(record));
-  }
-  return result;
 }
 
 }  // namespace kvd

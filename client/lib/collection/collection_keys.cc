@@ -31,6 +31,12 @@ absl::Status Keys::CheckName() const {
 
 std::string Keys::Describe() const { return "collection " + Printable(name_); }
 
+std::string Keys::RepairWarning() const {
+  return Describe() +
+         " needs a repair: a write has bypassed its indexes, so queries may miss records; run "
+         "kvctl collection repair";
+}
+
 KeyRange Keys::EntriesOf(std::string_view index) const {
   std::string base = Entry(*tuple::Pack({index}));
   return {base, base + '\xff'};
@@ -40,16 +46,6 @@ absl::Status CheckId(std::string_view id) {
   if (IsUtf8(id)) return CheckLength("the record's ID", id);
   return absl::InvalidArgumentError(
       absl::StrCat("the record's ID ", Printable(id), " is not valid UTF-8"));
-}
-
-std::string EntryValue(std::string_view id) { return *tuple::Pack({id}); }
-
-std::optional<std::string> IdInEntry(std::string_view value) {
-  auto elements = tuple::Unpack(value);
-  if (!elements.ok() || elements->size() != 1) return std::nullopt;
-  const auto* id = std::get_if<std::string>(&elements->front());
-  if (id == nullptr || !CheckId(*id).ok()) return std::nullopt;
-  return *id;
 }
 
 }  // namespace kvd::collection

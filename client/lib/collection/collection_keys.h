@@ -1,7 +1,6 @@
-// The keys of a collection: see docs/internals/collections.md. Pure.
+// The keys of a collection that clients read directly: see docs/internals/collections.md. Pure.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,14 +14,17 @@ class Keys {
   explicit Keys(std::string_view name)
       : name_(name.substr(0, name.size() - (name.ends_with('/') ? 1 : 0))) {}
 
+  // Without a final slash.
+  const std::string& name() const { return name_; }
   absl::Status CheckName() const;
   // For messages: collection "users".
   std::string Describe() const;
+  // The text for a collection that needs a repair.
+  std::string RepairWarning() const;
 
   std::string definition() const { return name_ + "/.collection"; }
   std::string Record(std::string_view id) const { return (name_ + "/r/").append(id); }
   std::string Entry(std::string_view packed) const { return (name_ + "/i/").append(packed); }
-  std::string BuildCursor(std::string_view index) const { return (name_ + "/b/").append(index); }
   KeyRange records() const { return {Record(""), PrefixEnd(Record(""))}; }
   KeyRange entries() const { return {Entry(""), PrefixEnd(Entry(""))}; }
   // Requires: the index's name is valid.
@@ -35,9 +37,5 @@ class Keys {
 };
 
 absl::Status CheckId(std::string_view id);
-// The value of a record's index entries. Requires: the ID is valid.
-std::string EntryValue(std::string_view id);
-// The inverse; nothing if the value is malformed.
-std::optional<std::string> IdInEntry(std::string_view value);
 
 }  // namespace kvd::collection

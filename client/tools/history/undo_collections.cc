@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/lib/collection/definition.h"
-#include "client/lib/kv/transaction_keys.h"
+#include "client/lib/collection/collection_keys.h"
 #include "client/tools/history/undo_rule.h"
+#include "nlohmann/json.hpp"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/types/etcd_keyspace.h"
 
@@ -19,15 +19,16 @@ std::string_view CollectionPrefixOf(std::string_view key) {
   return slash == key.npos ? "" : key.substr(0, slash + 1);
 }
 
-// Also false if the name or the definition is invalid.
+// Also false if the name or the definition is invalid. GetCollection cannot read the past.
 absl::StatusOr<bool> HasIndexesAt(Client* client, const collection::Keys& keys, uint64_t at) {
-  auto read = [&](const std::vector<std::string>& names) {
-    return client->MultiGet(names, {.consistency = Consistency::kSnapshot, .timestamp = at});
-  };
-  client::TransactionKeys view(read, /*read_range=*/nullptr, /*read_lifetime=*/nullptr);
-  auto definition = collection::ReadDefinition(view, keys);
-  if (!view.failure().ok()) return view.failure();
-  return definition.ok() && !definition->indexes.empty();
+  if (!keys.CheckName().ok()) return false;
+  auto stored =
+      client->Get(keys.definition(), {.consistency = Consistency::kSnapshot, .timestamp = at});
+  if (!stored.ok()) return stored.status();
+  if (!stored->has_value()) return false;
+  auto definition = nlohmann::json::parse((*stored)->bytes, nullptr, /*allow_exceptions=*/false);
+  return definition.is_object() && definition["indexes"].is_object() &&
+         !definition["indexes"].empty();
 }
 
 }  // namespace
