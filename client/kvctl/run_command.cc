@@ -40,7 +40,7 @@ void GroupByTopic(CLI::App& app) {
       {"Key-value commands",
        {"get", "put", "append", "delete", "cas", "incr", "scan", "txn", "watch", "changes",
         "history", "diff", "undo", "ttl", "tuple", "collection"}},
-      {"Lease and lock commands", {"lease", "lock", "elect"}},
+      {"Lease and lock commands", {"lease", "lock", "elect", "queue"}},
       {"Import and export commands", {"import", "export", "table", "etcd"}},
       {"Query and job commands", {"sql", "job"}},
       {"Monitoring commands",

@@ -3,34 +3,12 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/common/input_files.h"
+#include "client/kvctl/kv/value_source.h"
 #include "client/kvctl/text/format.h"
 #include "client/lib/kv/client_impl.h"
 
 namespace kvd::kvctl {
 namespace {
-
-class ValueSource {
- public:
-  void AddTo(CLI::App* command) {
-    value_ = command->add_option("value", argument_,
-                                 "The value; read from standard input if it is - or omitted");
-    file_ = command->add_option("--file", path_, "Read the value from this file")->excludes(value_);
-  }
-
-  std::string Read(const Context& context) const {
-    if (file_->count() > 0) return ReadFile(path_, "--file " + path_);
-    bool from_input =
-        value_->count() == 0 || (argument_ == "-" && !context.literal.contains(value_));
-    return from_input ? ReadStandardInput(context) : OrFail(context.Bytes(argument_));
-  }
-
- private:
-  std::string argument_;
-  std::string path_;
-  CLI::Option* value_ = nullptr;
-  CLI::Option* file_ = nullptr;
-};
 
 void AddPut(CLI::App& app, Context& context, int* exit_code) {
   struct Args {
@@ -183,6 +161,7 @@ void AddKvCommands(CLI::App& app, Context& context, int* exit_code) {
   AddLeaseCommands(app, context);
   AddLockCommand(app, context, exit_code);
   AddElectCommand(app, context);
+  AddQueueCommands(app, context, exit_code);
 }
 
 }  // namespace kvd::kvctl

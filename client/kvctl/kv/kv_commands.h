@@ -32,6 +32,7 @@ void AddElectCommand(CLI::App& app, Context& context);
 // queue_commands.cc
 void AddQueueCommands(CLI::App& app, Context& context, int* exit_code);
 // worker_commands.cc
+void AddQueueName(CLI::App* command, std::string* name);
 void AddWorkerCommands(CLI::App* group, Context& context, int* exit_code);
 // kv_delete_command.cc
 void AddDeleteCommand(CLI::App& app, Context& context, int* exit_code);
