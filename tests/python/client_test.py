@@ -211,15 +211,14 @@ def test_work_is_retried_after_an_exception(db):
     assert db.count("q/") == 0 and not db.leases()
 
 
-def test_concurrent_pushes_in_one_transaction_get_consecutive_numbers(db, kvd_store):
+def test_concurrent_pushes_in_one_transaction_get_their_own_positions(db, kvd_store):
     async def main():
         async with kvd.aio.connect(kvd_store.address, timeout=60) as client:
-            await client.transact(lambda txn: asyncio.gather(
+            return await client.transact(lambda txn: asyncio.gather(
                 *(client.queue("new").push_in(txn, "item") for _ in range(60))))
 
-    asyncio.run(main())
-    assert [row.key for row in db.scan("new/")] == [b"new/%016d" % n for n in range(1, 61)]
-    assert db.get("new#") == b"60"
+    ids = asyncio.run(main())
+    assert [item.id for item in db.queue("new").peek(99)] == sorted(ids)
 
 
 def test_bulk_changes(db):
@@ -365,7 +364,7 @@ def test_a_take_that_is_cancelled_in_its_commit_uses_no_attempt(db, kvd_store):
 
             async def cancelling(target, item, timeout):
                 response = await exchange(target, item, timeout)
-                if item.HasField("batch"):
+                if item.HasField("take"):
                     io.exchange = exchange
                     taking.cancel()
                     await asyncio.sleep(0)

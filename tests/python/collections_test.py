@@ -1,7 +1,8 @@
-"""Collections beside concurrent writers, interruptions, undo, restore and SQL."""
+"""Collections beside concurrent writers, in transactions, and with undo, restore and SQL."""
 import asyncio
 import concurrent.futures
 import contextlib
+import datetime
 import itertools
 import json
 import math
@@ -11,8 +12,10 @@ import threading
 import pytest
 
 import kvd
-from kvd._core.collections import index_change
-from stores import Cluster
+from stores import Cluster, until
+
+# Some tests write the keys of a collection directly.
+pytestmark = pytest.mark.filterwarnings("ignore::kvd.RepairWarning")
 
 
 def fill(db, values, name="c"):
@@ -96,50 +99,106 @@ def test_a_writer_that_began_before_the_index_maintains_it(db):
     assert numbers(records) == [1, 7]
 
 
-@pytest.fixture
-def before_step(monkeypatch):
-    """Calls a function before the nth transaction of the following builds and drops."""
-    transact = index_change.transact
-
-    def install(n, function):
-        def counted(*arguments):
-            if next(steps) == n:
-                function()
-            return transact(*arguments)
-        steps = itertools.count(1)
-        monkeypatch.setattr(index_change, "transact", counted)
-    return install
-
-
-def test_an_interrupted_build_and_drop_continue(db, before_step):
-    records = fill(db, range(600))
-    for change, state in ((records.create_index, "building"), (records.drop_index, "dropping")):
-        before_step(3, lambda: 1 / 0)
-        with pytest.raises(ZeroDivisionError):
-            change("n")
-        assert records.indexes()["n"].state == state and 0 < db.count("c/i/") < 600
-        records.delete("0599" if state == "building" else "0598")
-        assert records.verify()
-        records.create_index("n")
-        assert numbers(records) == list(range(db.count("c/r/")))
-
-
-@pytest.mark.parametrize("error, interference", [
-    (kvd.UniqueViolation, lambda records: records.put("0000", {"n": 99})),
-    (kvd.Aborted, lambda records: records.drop_index("n"))])
-def test_a_build_that_fails_midway_leaves_nothing(db, before_step, error, interference):
-    records = fill(db, range(100))
-    before_step(3, lambda: interference(records))
-    with pytest.raises(error):
+def test_a_build_that_fails_names_the_records_and_leaves_nothing(db):
+    records = fill(db, [*range(100), 0])
+    with pytest.raises(kvd.UniqueViolation) as caught:
         records.create_index("n", unique=True)
+    assert caught.value.index == "n" and caught.value.id in ("0000", "0100")
     assert records.indexes() == {} and db.count(start="c/b", end="c/r") == 0
 
 
-def test_deleting_a_duplicate_during_a_build_keeps_the_other_entry(db, before_step):
-    records = fill(db, [*range(60), 0])
-    before_step(3, lambda: records.delete("0060"))
+@pytest.fixture(params=["alone", "in a transaction"])
+def call(db, request):
+    def in_transaction(method, *arguments, **options):
+        return db.transact(lambda txn: method(*arguments, **options, txn=txn))
+
+    def alone(method, *arguments, **options):
+        return method(*arguments, **options)
+    return alone if request.param == "alone" else in_transaction
+
+
+def test_a_patch_changes_fields_and_their_entries(db, call):
+    records = db.collection("c")
     records.create_index("n", unique=True)
-    assert numbers(records) == list(range(60))
+    call(records.put, "a", {"n": 1, "old": 0, "of": {"x": 1}})
+    patched = {"n": 2, "of": {"x": 1, "y": 2**64 - 1}}
+    assert call(records.patch, "a", {"n": 2, "old": None, "of": {"y": 2**64 - 1}}) == patched
+    assert records.find("n", 2.0).rows == [("a", patched)] and not records.find("n", 1).rows
+    assert call(records.patch, "missing", {"n": 3}) is None and records.verify().records == 1
+
+
+def test_a_record_keeps_its_ttl_through_a_patch_and_expires_with_its_entries(db, call):
+    records = db.collection("c")
+    records.create_index("n", unique=True)
+    call(records.put, "a", {"n": 1}, ttl=3600)
+    call(records.patch, "a", {"n": 2})
+    db.transact(lambda txn: (records.put("b", {}, ttl=3600, txn=txn),
+                             records.patch("b", {"n": 3}, txn=txn)))
+    for id in "ab":
+        assert 0 < db.ttl(f"c/r/{id}") <= 3600
+        call(records.patch, id, {}, ttl=0.001)
+    until(lambda: not db.count("c/i/"))
+    assert records.get("a") is None and not records.describe().needs_repair
+
+
+def test_a_transaction_reads_its_own_records_and_continues_after_a_violation(db):
+    def write(txn):
+        records.put("b", {"n": 2}, txn=txn)
+        assert records.patch("b", {"n": 3}, txn=txn) == {"n": 3}
+        with pytest.raises(kvd.UniqueViolation) as caught:
+            records.put("c", {"n": 3}, txn=txn)
+        assert (caught.value.index, caught.value.id) == ("n", "b") and records.delete("a", txn=txn)
+        assert records.find("n", txn=txn).rows == records.scan(txn=txn).rows == [("b", {"n": 3})]
+
+    records = db.collection("c")
+    records.create_index("n", unique=True)
+    records.put("a", {"n": 1})
+    db.transact(write)
+    assert records.verify() and numbers(records) == [3]
+
+
+def test_a_page_is_full_although_it_exceeds_one_response(db):
+    records = db.collection("c")
+    records.create_index("n")
+    for n in range(25):
+        records.put(f"{n:02}", {"n": n, "text": "x" * 250_000})
+    for page in (records.find("n", limit=24), db.transact(
+            lambda txn: records.find("n", limit=24, txn=txn))):
+        assert [row.value["n"] for row in page.rows] == list(range(24))
+        assert numbers(records, page_token=page.next_token) == [24]
+
+
+def test_an_emptied_collection_keeps_its_unique_index(db):
+    records = fill(db, range(1200))
+    records.create_index("n", unique=True)
+    assert records.clear() == 1200 and numbers(records) == []
+    assert records.describe() == kvd.CollectionInfo({"n": kvd.Index(("n",), True, "ready")}, False)
+    db.delete_range("c/")
+    records.put("a", {"n": 1})
+    with pytest.raises(kvd.UniqueViolation):
+        records.put("b", {"n": 1})
+
+
+def test_a_query_fails_if_its_index_now_has_other_fields(db):
+    records, later = db.collection("c"), db.collection("c")
+    records.create_index("owner", "user")
+    later.drop_index("owner")
+    later.create_index("owner", ["team", "user"])
+    with pytest.raises(kvd.FailedPrecondition, match="owner"):
+        records.find("owner", 7)
+    with pytest.raises(kvd.NotFound):
+        records.find("")
+    assert later.find("owner", 7).rows == []
+
+
+def test_a_write_that_bypasses_the_indexes_causes_a_warning(db):
+    records = fill(db, [1])
+    records.create_index("n")
+    db.delete_range("c/i/")
+    with pytest.warns(kvd.RepairWarning, match="repair"):
+        assert records.find("n").needs_repair and records.describe().needs_repair
+    assert records.verify(repair=True).missing == 1
+    assert records.find("n") == kvd.Page([("0000", {"n": 1})], None, needs_repair=False)
 
 
 def test_concurrent_tasks_of_one_transaction(db, kvd_store):
@@ -168,7 +227,7 @@ def test_undo_restore_and_sql(db, kvctl, tmp_path):
     kvctl("restore", tmp_path, "--prefix", "shop/", "--into", "copy/")
     for restored in (records, db.collection("copy/c")):
         assert restored.verify() and numbers(restored) == [1, 2, 3]
-        with pytest.raises(kvd.UniqueViolation, match="record '0001' has n = 1"):
+        with pytest.raises(kvd.UniqueViolation, match="record .0001. has the same n"):
             restored.put("twin", {"n": 1})
     assert db.sql("SELECT id, value FROM copy.c ORDER BY id").all() == records.scan().rows
 
@@ -176,17 +235,23 @@ def test_undo_restore_and_sql(db, kvctl, tmp_path):
 @pytest.mark.parametrize("slip, message", [
     (lambda c: c.put(7, {}), "ID must be a str"),
     (lambda c: c.put("x" * 513, {}), "is 513, it must be 1 to 512"),
-    (lambda c: c.put("a", {"n": "x" * 3070}), "index 'n' has 3078 bytes, the limit is 3072"),
+    (lambda c: c.put("a", {"n": "x" * 3070}), "index .n. has 3078 bytes, the limit is 3072"),
     (lambda c: c.put("a", {"text": "x" * 2**18}), "the limit is 262144"),
     (lambda c: c.put("a", {"x": math.nan}), "not valid JSON"),
-    (lambda c: c.put("a", {"x": 10**400}), "not valid JSON"),
+    (lambda c: c.put("a", {"x": 10**400}), "number overflow"),
     (lambda c: c.put("a", {"x": "\ud800"}), "not valid JSON"),
     (lambda c: c.put("a", {"x": json.loads("[" * 100 + "]" * 100)}), "more than 100 levels"),
+    (lambda c: c.put("a", {"x": datetime.date.min}), "not JSON serializable"),
+    (lambda c: c.patch("a", {"x": math.inf}), "not valid JSON"),
+    (lambda c: c.put("\ud800", {}), "not valid UTF-8"),
     (lambda c: c.find("n", math.nan), "finite"),
-    (lambda c: c.find("n", start=2, end=1), "start 2 is above end 1"),
+    (lambda c: c.find("n", 10**400), "finite"),
+    (lambda c: c.find("n", end="\udcff"), "not valid UTF-8"),
+    (lambda c: c.find("n", start=datetime.datetime.min), "only strings"),
+    (lambda c: c.find("n", start=2, end=1), "end is below its start"),
     (lambda c: c.find("n", limit=1001), "limit is 1001"),
     (lambda c: c.create_index("two words"), "index name"),
-    (lambda c: c.create_index("x", "a..b"), "not a path")])
+    (lambda c: c.create_index("x", "a..b"), "separated by dots")])
 def test_a_slip_is_named(db, slip, message):
     db.collection("c").create_index("n")
     with pytest.raises((TypeError, kvd.InvalidArgument), match=message):

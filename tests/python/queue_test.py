@@ -1,67 +1,68 @@
-"""The line of workers, batches, and a queue that is shared with the released package."""
-import asyncio
+"""Waiting workers, batches, and a queue that is shared with the released package."""
 import concurrent.futures
 import contextlib
-import math
 import threading
 
 import pytest
 
 import kvd
-from kvd._core.recipes import entries, queue_line
-from queue_cost import measure
+from requests_sent import record_requests
 from stores import SOURCE, run, until
 
 
-@pytest.mark.parametrize("idle", [False, True])
-def test_the_requests_for_an_item_do_not_grow_with_the_workers(db, kvd_store, monkeypatch, idle):
-    # Timers would make the count depend on the speed of the machine.
-    monkeypatch.setattr(queue_line, "STALLED_SECONDS", math.inf)
-    monkeypatch.setattr(entries, "READ_AGAIN_SECONDS", 600)
-    requests, _ = asyncio.run(measure(kvd_store.address, 24, 72, idle))
-    assert requests < (48 if idle else 24)
-
-
-def test_workers_make_progress_although_they_all_evict_each_other(db, kvd_store, monkeypatch):
-    monkeypatch.setattr(queue_line, "STALLED_SECONDS", -math.inf)
-    requests, _ = asyncio.run(measure(kvd_store.address, 6, 18, idle=False))
-    assert requests < 6 * 36
-
-
-def test_a_burst_is_not_passed_from_neighbour_to_neighbour(db, monkeypatch):
-    monkeypatch.setattr(queue_line, "STALLED_SECONDS", math.inf)
-    monkeypatch.setattr(entries, "READ_AGAIN_SECONDS", 600)
-    frozen = [f"q!?{n:016}" for n in range(queue_line.STRIDE)]
-    for key in frozen:
-        db.put(key, "1")
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        taking = pool.submit(db.queue("q").take, wait=120, ttl=120)
-        until(lambda: db.count("q!?") > len(frozen))
-        ids = db.transact(lambda txn: [db.queue("q").push_in(txn, "") for _ in frozen])
-        db.delete(frozen[0])
-        with taking.result(60) as work:
-            assert work.id == ids[-1]
-
-
-def test_dead_waiters_are_evicted(db, monkeypatch):
-    monkeypatch.setattr(entries, "READ_AGAIN_SECONDS", 0.1)
-    for n in range(64):
-        db.put(f"q!?{n:016}", "1")
-    db.queue("q").push("item")
-    with db.queue("q").take(wait=60) as work:
-        assert work.value == b"item" and db.count("q!?") == 0
-
-
 def test_a_waiter_outlives_its_lease(db):
-    lost = threading.Event()
+    lost, sent = threading.Event(), record_requests(db)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         taking = pool.submit(db.queue("q").take, wait=60, ttl=60, on_lost=lost.set)
-        until(lambda: db.count("q!?"))
+        until(lambda: "take" in (kind for _, kind in sent))
         db.revoke(db.leases()[0])
         id = db.queue("q").push("item")
         with taking.result() as work:
             assert work.id == id and work.held and not lost.is_set()
-    assert db.count("q!") == 0 and not db.leases()
+    assert db.count("q/") == 0 and not db.leases()
+
+
+def test_an_item_that_is_put_back_keeps_its_position_and_its_attempts(db):
+    queue = db.queue("q", max_attempts=1)
+    ids = [queue.push(value) for value in "ab"]
+    with queue.take(ttl=60) as work:
+        work.put_back()
+    assert not work.held
+    assert [(work.id, work.attempt) for work in queue.take_batch(9)] == [(id, 1) for id in ids]
+
+
+def test_an_item_that_was_replaced_cannot_be_completed(db):
+    queue = db.queue("q")
+    id = queue.push("item")
+    work = queue.take(ttl=60)
+    db.put(f"q/{id[:16]}", "other")
+    with pytest.raises(kvd.ConditionFailed):
+        db.transact(lambda txn: (work.done_in(txn), txn.put("effect", "")))
+    with pytest.raises(kvd.LeaseLost):
+        work.done()
+    assert db.get("effect") is None and queue.take(wait=60).value == b"other"
+
+
+def test_a_completion_that_was_not_sent_can_be_repeated(db, monkeypatch):
+    queue = db.queue("q")
+    queue.push("item")
+    work = queue.take(ttl=60)
+    with monkeypatch.context() as patch, pytest.raises(kvd.Timeout):
+        patch.setattr(db._core._session, "timeout", lambda _: 0)
+        work.done()
+    assert work.held
+    work.done()
+    assert queue.length() == kvd.QueueLength(0, 0, 0)
+
+
+def test_transactions_that_only_push_do_not_conflict(db):
+    def push_twice(txn):
+        ids.append(queue.push_in(txn, "outer"))
+        ids.append(db.transact(lambda inner: queue.push_in(inner, "inner")))
+
+    queue, ids = db.queue("q"), []
+    db.transact(push_twice)
+    assert [item.id for item in queue.peek(9)] == ids and len(ids) == 2
 
 
 def test_the_items_of_a_lost_batch_return_with_their_ids(db):
@@ -95,7 +96,6 @@ def test_workers_drain_a_queue_that_exceeds_its_quota(db, kvctl):
 
     queue = db.queue("full/q")
     ids = [queue.push(bytes(300_000)) for _ in range(4)]
-    db.put(f"full/q!?{1:016}", "1")
     kvctl("quota", "set", "full/", "1MiB")
     until(refused)
     while ids:
@@ -133,4 +133,4 @@ def test_the_released_package_shares_a_queue(db, python, tmp_path):
     id = queue.push("item")
     queue.take(ttl=60).retry()
     python("-c", "import kvd; kvd.connect().queue('moved').take(ttl=60).done()", cwd=folders["old"])
-    assert not queue.cancel(id) and db.count("moved!") == 0
+    assert not queue.cancel(id) and [key for key, _ in db.scan("moved!")] == [b"moved!."]

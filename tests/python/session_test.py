@@ -23,6 +23,7 @@ BUSY = refusal(failure.RESOURCE_EXHAUSTED, busy={"retry_after_ms": 50})
 REDIRECT = refusal(failure.UNAVAILABLE, not_leader={"leader_address": "c:1"})
 EXPIRED = refusal(failure.FAILED_PRECONDITION, session_expired={"fresh_token": 99})
 FULL = refusal(failure.RESOURCE_EXHAUSTED, disk_full={"store_id": 1})
+OUTDATED = Failure(failure.INVALID_ARGUMENT, "request: the item is empty")
 APPLIED = {"write": {"applied": True, "counter": 1}}
 
 
@@ -60,7 +61,8 @@ class ScriptedIO:
             outcome = {"locate": {"shards": [{"group_id": 2}]}}
         elif not item.get.token_only:
             outcome = self.outcomes[min(len(self.attempts), len(self.outcomes) - 1)]
-            self.attempts.append((target[0], copy.deepcopy(item.increment.header.writer)))
+            request = getattr(item, item.WhichOneof("request"))
+            self.attempts.append((target[0], copy.deepcopy(request.header.writer)))
         if isinstance(outcome, Failure):
             raise outcome
         return v1.PipelineResponse(items=[outcome]).items[0]
@@ -102,6 +104,45 @@ def test_an_expired_token_is_replaced_if_nothing_was_sent():
     io = ScriptedIO(UNSENT, EXPIRED, APPLIED)
     run(io.db.increment("k"))
     assert io.attempts[-1][1].token == 99
+
+
+@pytest.mark.parametrize("outcomes, error, message", [
+    ([OUTDATED], kvd.FailedPrecondition, "release 0.5.0.*a:1, b:1"),
+    ([OUTDATED, UNSENT], kvd.Timeout, "no connection"),
+    ([LOST, OUTDATED], kvd.OutcomeUnknown, "release 0.5.0")])
+def test_a_push_without_an_upgraded_store(outcomes, error, message):
+    with pytest.raises(error, match=message):
+        run(ScriptedIO(*outcomes).db.queue("q").push("item"))
+
+
+def test_an_outdated_store_is_avoided_and_its_refusal_is_not_an_attempt():
+    io = ScriptedIO(OUTDATED, {"push": {"id": "1"}})
+    assert [run(io.db.queue("q").push("item")) for _ in range(2)] == ["1", "1"]
+    assert [(address, one.sequence, one.attempt) for address, one in io.attempts] == [
+        ("a:1", 1, 1), ("b:1", 1, 1), ("b:1", 2, 1)]
+
+
+def test_a_long_wait_leaves_a_frozen_store():
+    io, waits = ScriptedIO({"get_leader": {}}), []
+
+    class Stream:
+        def __init__(self, target, method, request):
+            io.frozen = io.frozen or target[0]
+            self.address = target[0]
+            waits.append(request.items[0].get_leader.wait.ms)
+
+        async def read(self, timeout):
+            if self.address == io.frozen:
+                io.time += timeout
+                raise TimeoutError
+            return v1.PipelineResponse(items=[{"get_leader": {"number": 5}}])
+
+        def close(self):
+            pass
+
+    io.stream = Stream
+    assert run(io.db.await_leader("boss")).number == 5
+    assert io.time < 3 and waits == [30_000, 28_000]
 
 
 def test_a_read_has_no_unknown_outcome():

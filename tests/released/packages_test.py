@@ -6,6 +6,7 @@ import ast
 import hashlib
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tarfile
@@ -28,6 +29,13 @@ PYTHON_TESTS_5477642 = {
         tuples_keep_their_order_and_types""",
     "queue_test.py": "a_waiter_outlives_its_lease the_items_of_a_lost_batch_return_with_their_ids",
     "sql_test.py": "values_survive_a_round_trip tables_and_views",
+}
+# These tests depend on the algorithms of their own package, so they run only with that one.
+INTERNAL_TESTS = {
+    "test_concurrent_pushes_in_one_transaction_get_consecutive_numbers",  # the item numbers
+    "test_a_take_that_is_cancelled_in_its_commit_uses_no_attempt",  # the requests
+    "test_a_waiter_outlives_its_lease",  # the key of a waiter
+    "test_undo_restore_and_sql",  # the text of a unique violation
 }
 
 
@@ -57,6 +65,14 @@ class Python(unittest.TestCase):
     def check(self, files, root, tests):
         """Runs released tests with the package below `root`, in the given order on one store."""
         path = f"{root}/client/python:{SOURCE}/tests/operations:{HERE}"
+        if root == SOURCE:
+            tests = [test for test in tests if test.partition("::")[2] not in INTERNAL_TESTS]
+            # Only tests that are not run use the modules of the released package's algorithms.
+            for module in files.glob("tests/python/*_test.py"):
+                module.write_text(re.sub(r"(?m)^from kvd\._core\.(recipes|collections) import .*",
+                                         "", module.read_text()))
+        if not tests:
+            return
         run(sys.executable, "-B", "-m", "pytest", "-q", "--tb=short", *tests,
             cwd=files / "tests/python",
             env={**os.environ, "PYTHONPATH": path, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
@@ -69,8 +85,7 @@ class Python(unittest.TestCase):
             tests = [f"{module.name}::{name}" for module in modules for name in names(module)]
             # One test counts a queue's items from 1, so it runs before any test deletes that queue.
             tests.sort(key=lambda test: "consecutive_numbers" not in test)
-            if tests:
-                self.check(files, root, tests)
+            self.check(files, root, tests)
 
     def test_5477642(self):
         files = extract(self, "5477642", "python.tar.xz")

@@ -99,3 +99,7 @@ class ForkError(Error):
 
 class ResultWarning(UserWarning):
     """The result of a job may be wrong or outdated, for example because it read a stale view."""
+
+
+class RepairWarning(UserWarning):
+    """A write has bypassed the indexes of a collection, so its queries may miss records."""

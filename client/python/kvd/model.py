@@ -124,6 +124,8 @@ class Page(Generic[Row]):
     rows: list[Row]
     next_token: str | None
     """The `page_token` of the next page, which may be empty. None at the end."""
+    needs_repair: bool = False
+    """Of a collection: a write has bypassed its indexes, so the page may lack records."""
 
     def __iter__(self) -> Iterator[Any]:
         return iter((self.rows, self.next_token))
@@ -140,6 +142,13 @@ class Index:
     unique: bool
     state: str
     """building, ready or dropping"""
+
+
+@dataclass(frozen=True)
+class CollectionInfo:
+    indexes: dict[str, Index]
+    needs_repair: bool
+    """A write has bypassed the indexes, so queries may miss records until a repair."""
 
 
 @dataclass(frozen=True)

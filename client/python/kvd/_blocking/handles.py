@@ -48,9 +48,12 @@ class Collection(Facade[aio.Collection]):
     __doc__ = aio.Collection.__doc__
     get = blocking(aio.Collection.get)
     put = blocking(aio.Collection.put)
+    patch = blocking(aio.Collection.patch)
     delete = blocking(aio.Collection.delete)
+    clear = blocking(aio.Collection.clear)
     scan = blocking(aio.Collection.scan)
     find = blocking(aio.Collection.find)
+    describe = blocking(aio.Collection.describe)
     indexes = blocking(aio.Collection.indexes)
     create_index = blocking(aio.Collection.create_index)
     drop_index = blocking(aio.Collection.drop_index)

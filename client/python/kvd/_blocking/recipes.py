@@ -26,10 +26,12 @@ class Work(Context[aio.Work]):
     number = Attribute[int]()
     done = blocking(aio.Work.done)
     retry = blocking(aio.Work.retry)
+    put_back = blocking(aio.Work.put_back)
 
     def done_in(self, txn: Transaction) -> None:
-        """Removes the item when the transaction commits. It commits only while the item is held."""
         self._core.done_in(txn._core)
+
+    done_in.__doc__ = aio.Work.done_in.__doc__
 
 
 def _wrap_batch(batch: list[aio.Work]) -> list[Work]:

@@ -39,6 +39,17 @@ def to_key(data: Data) -> bytes:
     return key
 
 
+def to_text(text: str, name: str) -> str:
+    """For the strings of the protocol, which cannot have surrogates."""
+    if not isinstance(text, str):
+        raise TypeError(f"{name} must be a str, not {type(text).__name__}")
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        raise InvalidArgument(f"{name} is {text!r:.80}, which is not valid UTF-8") from None
+    return text
+
+
 def check_collection(items: object, name: str) -> None:
     if isinstance(items, (str, bytes)):
         raise TypeError(f"{name} must be a list, not a single {type(items).__name__}")
@@ -76,6 +87,11 @@ def required_millis(duration: Duration, name: str) -> int:
     if duration is None:
         raise TypeError(f"{name} must be seconds or a timedelta, not None")
     return millis(duration, name)
+
+
+def delay_millis(duration: Duration, name: str) -> int:
+    """For a duration that may be 0."""
+    return millis(value, name) if (value := seconds(duration, name)) else 0
 
 
 def check_count(count: int, name: str, limit: int) -> None:

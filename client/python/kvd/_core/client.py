@@ -8,7 +8,8 @@ from typing import Any, Concatenate, Literal, ParamSpec
 
 from kvd import errors
 from kvd._core.arguments import (
-    Data, Duration, LeaseRef, check_callback, key_range, lease_id, seconds, to_bytes, to_key)
+    Data, Duration, LeaseRef, check_callback, delay_millis, key_range, lease_id, seconds, to_bytes,
+    to_key)
 from kvd._core.batch.bulk import BulkWriter
 from kvd._core.batch.jobs import Jobs
 from kvd._core.batch.sql import SqlResult, execute, to_query
@@ -26,7 +27,6 @@ from kvd._core.kv.watch import Watcher, open_watch
 from kvd._core.protocol import Message, to_dict, v1
 from kvd._core.recipes import barrier, locks
 from kvd._core.recipes.queue import Queue
-from kvd._core.recipes.queue_keys import QueueKeys, Retries
 from kvd.model import BulkResult, Health, Leader, LeaseInfo
 
 P = ParamSpec("P")
@@ -113,8 +113,11 @@ class Client(Keys):
         return await self._keeper.grant(ttl, on_lost, id, keep_alive)
 
     async def leases(self) -> list[LeaseInfo]:
-        """The leases of all clients, without their keys."""
-        return [_lease_info(one) for one in (await self._keeper.request(action="SHOW")).leases]
+        """The leases of all clients, without their keys. Omits those that this client only keeps
+        for its next locks and work items."""
+        idle = self._keeper.idle_ids()
+        return [_lease_info(one) for one in (await self._keeper.request(action="SHOW")).leases
+                if one.lease_id not in idle]
 
     async def lease_info(self, lease: LeaseRef) -> LeaseInfo | None:
         """A lease with up to 1,000 of its keys, or None if it has ended."""
@@ -145,7 +148,7 @@ class Client(Keys):
 
     async def leader(self, name: Data) -> Leader | None:
         """The leader of an election, or the holder of a lock."""
-        return (await locks.find_leader(self._session, to_key(name)))[0]
+        return await locks.find_leader(self._session, to_key(name))
 
     async def await_leader(self, name: Data, other_than: Leader | None = None, *,
                            wait: Duration | None = None) -> Leader | None:
@@ -165,10 +168,10 @@ class Client(Keys):
         by default NAME/dead."""
         if max_attempts is not None and max_attempts < 1:
             raise errors.InvalidArgument(f"max_attempts is {max_attempts}, it must be at least 1")
-        dead = to_key(dead_letter or to_key(name) + b"/dead")
-        retries = Retries(QueueKeys(self._session, dead), max_attempts,
-                          seconds(retry_delay, "retry_delay"))
-        return Queue(self._session, self._keeper, QueueKeys(self._session, to_key(name)), retries)
+        retry = v1.RetryOptions(max_attempts=max_attempts,
+                                delay_ms=delay_millis(retry_delay, "retry_delay"),
+                                dead_letter=to_key(dead_letter) if dead_letter else b"")
+        return Queue(self._session, self._keeper, to_key(name), retry)
 
     def bulk(self, prefix: Data | list[Data] | None = None, *, start: Data | None = None,
              end: Data | None = None, replace: bool = False, last_wins: bool = False,

@@ -55,9 +55,6 @@ class IO(Protocol):
 
     def release(self, size: int) -> None: ...
 
-    async def shield(self, task: Coroutine[Any, Any, None], grace: float) -> None:
-        """Runs the task. If the caller is cancelled, the task first gets `grace` seconds to end."""
-
     def spawn(self, task: Coroutine[Any, Any, None]) -> None:
         """Runs the task in the background."""
 

@@ -156,14 +156,6 @@ class AsyncIO(System, Window):
         self._streams.add(stream)
         return stream
 
-    async def shield(self, task: Coroutine[Any, Any, None], grace: float) -> None:
-        running = asyncio.create_task(task)
-        try:
-            await asyncio.shield(running)
-        except asyncio.CancelledError:
-            await asyncio.gather(asyncio.wait_for(running, grace), return_exceptions=True)
-            raise
-
     def spawn(self, task: Coroutine[Any, Any, None]) -> None:
         running = asyncio.create_task(task)
         self._tasks.add(running)

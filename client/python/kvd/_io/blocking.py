@@ -112,9 +112,6 @@ class BlockingIO(System):
     def release(self, size: int) -> None:
         """A pipeline releases a request when its coroutine ends."""
 
-    async def shield(self, task: Coroutine[Any, Any, None], grace: float) -> None:
-        await task
-
     def spawn(self, task: Coroutine[Any, Any, None]) -> None:
         threading.Thread(target=run, args=[task], name="kvd-background", daemon=True).start()
 

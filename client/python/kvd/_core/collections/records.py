@@ -1,41 +1,68 @@
-"""Encodes records, and the values of their fields in indexes."""
+"""Encodes records and the values of queries as JSON, and decodes stored records."""
 import json
 import math
 from typing import Any
 
-from kvd import tuples
-from kvd.errors import InvalidArgument, LimitExceeded
+from kvd._core.arguments import check_count, to_text
+from kvd.errors import FailedPrecondition, InvalidArgument, LimitExceeded
+from kvd.model import Record
 
 Document = dict[str, Any]
 Value = str | int | float | bool | None
 
+ID_BYTES_MAX = 512
 RECORD_BYTES_MAX, DEPTH_MAX = 256 << 10, 100
-EXACT_INTEGERS = range(-1 << 63, 1 << 64)
+
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+
+
+def encode_id(id: str) -> bytes:
+    encoded = to_text(id, "a record's ID").encode()
+    check_count(len(encoded), f"the length of the ID {id!r:.80}", ID_BYTES_MAX)
+    return encoded
 
 
 def encode_record(id: str, record: Document) -> bytes:
     try:
-        return json.dumps(record, ensure_ascii=False, allow_nan=False,
-                          separators=(",", ":")).encode()
+        data = _ENCODER.encode(record).encode()
     except (ValueError, RecursionError) as error:
         raise InvalidArgument(f"record {id!r} is not valid JSON: {error}") from None
+    _check_size(id, data)
+    return data
 
 
-def parse_record(id: str, data: bytes) -> Document:
-    if len(data) > RECORD_BYTES_MAX:
-        raise LimitExceeded(f"record {id!r} has {len(data)} bytes, the limit is {RECORD_BYTES_MAX}")
+def encode_value(value: object, subject: str) -> str:
+    if isinstance(value, str):
+        return _ENCODER.encode(to_text(value, subject))
+    # A number must round to a finite double.
+    if value is None or isinstance(value, (int, float)) and abs(value) < 2**1024 - 2**970:
+        return _ENCODER.encode(value)
+    raise InvalidArgument(f"{subject} is {value!r:.80}, but an index has only strings, finite "
+                          "numbers, booleans and null")
+
+
+def parse_stored(prefix: bytes, id: bytes, data: bytes) -> Record:
+    """A direct write of the record's key, which is `prefix + id`, can have stored any bytes."""
     try:
+        text = id.decode()
+        encode_id(text)
+        _check_size(text, data)
         record = json.loads(data.decode())
         _check_portable(record, 1)
+        if not isinstance(record, dict):
+            raise ValueError(f"{data!r:.80} is not a JSON object")
     except (ValueError, OverflowError, RecursionError) as error:
-        raise InvalidArgument(f"record {id!r} is not valid JSON: {error}") from None
-    if not isinstance(record, dict):
-        raise InvalidArgument(f"record {id!r} is not a JSON object: {data!r:.80}")
-    return record
+        raise FailedPrecondition(f"key {prefix + id!r} is not a valid record: {error}") from None
+    return Record(text, record)
+
+
+def _check_size(id: str, data: bytes) -> None:
+    if len(data) > RECORD_BYTES_MAX:
+        raise LimitExceeded(f"record {id!r} has {len(data)} bytes, the limit is {RECORD_BYTES_MAX}")
 
 
 def _check_portable(value: object, depth: int) -> None:
-    """Python's parser accepts more than those of the other clients."""
+    """Python's parser accepts more than that of the stores."""
     if isinstance(value, str):
         value.encode()
     elif isinstance(value, (int, float)) and not math.isfinite(value):
@@ -45,23 +72,3 @@ def _check_portable(value: object, depth: int) -> None:
             raise ValueError(f"it has more than {DEPTH_MAX} levels")
         for member in [*value, *value.values()] if isinstance(value, dict) else value:
             _check_portable(member, depth + 1)
-
-
-def field_of(record: object, path: str) -> object:
-    """A path through an array gives that array, which no index accepts."""
-    for name in path.split("."):
-        if isinstance(record, list):
-            break
-        record = record.get(name) if isinstance(record, dict) else None
-    return record
-
-
-def pack_value(value: object, subject: str) -> bytes:
-    if value is None or isinstance(value, (str, bool)):
-        return tuples.pack([value])
-    if isinstance(value, (int, float)) and abs(value) < 2**1024 - 2**970:  # rounds to a double
-        nearest = float(value) or 0.0
-        exact = isinstance(value, int) and int(value) in EXACT_INTEGERS
-        return tuples.pack([nearest, int(value) - int(nearest) if exact else 0])
-    raise InvalidArgument(f"{subject} is {value!r:.80}, but an index has only strings, finite "
-                          "numbers, booleans and null")

@@ -2,12 +2,13 @@
 from __future__ import annotations
 
 from kvd import errors
-from kvd._core.connection.released_errors import QUOTA_EXCEEDED, released_reason
+from kvd._core.connection.released_errors import QUOTA_EXCEEDED, UNKNOWN_ITEM, released_reason
 from kvd._core.protocol import Message, v1
 
 CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = 1, 2, 3, 4, 5
 PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, ABORTED, OUT_OF_RANGE = 7, 8, 9, 10, 11
 UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS, UNAUTHENTICATED = 12, 13, 14, 15, 16
+ALREADY_EXISTS = 6
 
 NOT_SUPPORTED = ("the server does not support this call: it is an older version of kvd, or the "
                  "address is not that of kvd's --listen")
@@ -58,7 +59,17 @@ class Failure(Exception):
         """Whether the group has stored this error as the result of all attempts of the write."""
         return self.outcome == "final"
 
+    @property
+    def unknown_request(self) -> bool:
+        """Whether the store belongs to a release that does not have the request."""
+        return self.code == INVALID_ARGUMENT and str(self) == UNKNOWN_ITEM
+
     def to_error(self) -> errors.Error:
+        if self.kind == "conflict" and self.code == ALREADY_EXISTS:
+            violation = errors.UniqueViolation(str(self))
+            names = self.detail.key.decode(errors="replace")
+            violation.index, _, violation.id = names.partition("\0")
+            return violation
         if self.kind == "limit_exceeded" and self.code == OUT_OF_RANGE:
             discarded = errors.HistoryDiscarded(str(self))
             discarded.oldest = self.detail.limit if self.detail.field == "timestamp" else 0

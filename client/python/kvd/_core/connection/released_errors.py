@@ -1,5 +1,7 @@
 """The only place that recognises errors by their text: stores before 0.5.0 send no reason."""
 QUOTA_EXCEEDED = 12  # of kvd.v1.Status.Reason
+UNKNOWN_ITEM = "request: the item is empty"
+"""The refusal of a request that the store's release does not have."""
 
 
 def released_reason(text: str) -> int:

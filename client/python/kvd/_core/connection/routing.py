@@ -3,11 +3,13 @@
 Threads share it without a lock: each update replaces one value."""
 import bisect
 import math
+from collections.abc import Set
 
 from kvd._core.arguments import in_range
 from kvd._core.protocol import Message
 
 AVOID_SECONDS = 3.0
+OUTDATED_SECONDS = 5.0
 
 
 class Routing:
@@ -17,6 +19,7 @@ class Routing:
         self._shards: tuple[list[bytes], list[tuple[bytes, bytes, int]]] = [], []
         self._leaders: dict[int, str] = {}
         self._failed_at: dict[str, float] = {}
+        self._outdated_at: dict[str, float] = {}
 
     def group_of(self, key: bytes) -> int:
         """0 if unknown."""
@@ -32,6 +35,24 @@ class Routing:
         if leader and self._failed_at.get(leader, -math.inf) + AVOID_SECONDS < now:
             return leader
         return min(self._addresses, key=lambda address: self._failed_at.get(address, -math.inf))
+
+    def address_for_recipe(self, group: int, now: float, excluded: Set[str]) -> str:
+        """Avoids the stores that do not serve locks, queues and collections."""
+        def outdated(address: str) -> bool:
+            return now < self._outdated_at.get(address, -math.inf) + OUTDATED_SECONDS
+
+        usual = self.address_for(group, now)
+        if usual not in excluded and not outdated(usual):
+            return usual
+        return min((address for address in self._addresses if address not in excluded),
+                   key=lambda one: (outdated(one), self._failed_at.get(one, -math.inf)),
+                   default=usual)
+
+    def note_outdated(self, address: str, now: float) -> None:
+        self._outdated_at[address] = now
+
+    def has_other_stores(self, excluded: Set[str]) -> bool:
+        return not excluded >= set(self._addresses)
 
     def has_several_stores(self) -> bool:
         return len(self._addresses) > 1

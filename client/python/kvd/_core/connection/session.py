@@ -6,14 +6,28 @@ from kvd import errors
 from kvd._core.arguments import Duration
 from kvd._core.connection.failure import Failure
 from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores
+from kvd._core.connection.waits import SHORT_WAIT_SECONDS, exchange_long_wait
 from kvd._core.io import IO, Settings
 from kvd._core.protocol import Message, RequestItem
 
 TOKEN_SECONDS_MAX = 60.0
 REQUEST_BYTES_MAX = 16 << 20
 ENVELOPE_BYTES = 1 << 20
-WRITES = {"put": "write", "append": "write", "delete": "write", "increment": "write",
-          "batch": "batch", "delete_range": "delete_range"}
+SINGLE_WRITES = {"put", "append", "delete", "increment"}
+RECIPE_WRITES = {"acquire", "release", "push", "take", "finish", "cancel_item", "write_record",
+                 "change_index"}
+RECIPES = RECIPE_WRITES | {"get_leader", "get_queue", "find_records", "get_collection",
+                           "verify_collection", "clear_collection"}
+"""The requests that stores serve since 0.5.0."""
+WRITES = SINGLE_WRITES | RECIPE_WRITES | {"batch", "delete_range"}
+PLANNED_WRITES = {"push", "write_record"}
+WAITS = {"acquire", "get_leader", "take", "change_index"}
+LEASED_WRITES = {"acquire", "take"}
+"""After an error, the caller undoes these by revoking their lease, so the outcome is known."""
+
+
+def _is_write(kind: str, request: Message) -> bool:
+    return kind in WRITES and not (kind in PLANNED_WRITES and request.HasField("plan"))
 
 
 class Session(Stores):
@@ -46,20 +60,36 @@ class Session(Stores):
         finally:
             self.io.release(size)
 
+    async def serve(self, item: Message, timeout: Duration | None = None) -> Message:
+        """Executes one of RECIPES. The time for which it waits in a store is added to the timeout,
+        and it does not keep other requests in the queue meanwhile."""
+        kind = item.WhichOneof("request")
+        request = getattr(item, kind)
+        if kind in WAITS and request.wait.ms:
+            return await self.execute_now(item, request.name, self.io.now() + self.timeout(timeout))
+        return await self.execute(item, request.name, timeout)
+
     async def execute_now(self, item: Message, key: bytes, deadline: float) -> Message:
         """Bypasses the queue."""
         kind = item.WhichOneof("request")
-        header = getattr(item, kind).header
-        if kind in WRITES:
+        if _is_write(kind, request := getattr(item, kind)):
             # A store recognises a retry only if the token is within its history.
             if self.io.now() > self._token_at + TOKEN_SECONDS_MAX:
                 fetch = RequestItem(get={"key": key or b"\0", "token_only": True})
                 await self.execute_now(fetch, key, deadline)
                 self._token_at = self.io.now()
-            writer = header.writer
+            writer = request.header.writer
             writer.client_id, writer.token = self._client_id, self._token
-            writer.sequence = next(self._sequence)
+            writer.sequence, writer.attempt = next(self._sequence), 0
+        return await self.send(item, key, deadline)
+
+    async def send(self, item: Message, key: bytes, deadline: float) -> Message:
+        """Makes the attempts of a request. A write must have its writer, which counts them."""
+        kind = item.WhichOneof("request")
+        request = getattr(item, kind)
+        header, is_write = request.header, _is_write(kind, request)
         attempt, ambiguous = 0, False
+        outdated: set[str] = set()
         try:
             while True:
                 attempt += 1
@@ -67,41 +97,69 @@ class Session(Stores):
                 now = self.io.now()
                 if now >= deadline:
                     raise errors.Timeout(f"timed out before attempt {attempt}")
-                address = self.routing.address_for(group, now)
+                address = (self.routing.address_for_recipe(group, now, outdated)
+                           if kind in RECIPES else self.routing.address_for(group, now))
                 header.cluster_id = self.cluster_id
-                if kind in WRITES:
-                    header.writer.attempt = attempt
+                if is_write:
+                    header.writer.attempt += 1
                 try:
                     # Later attempts get more time, so that a slow link or store cannot starve them.
                     limit = min(ATTEMPT_SECONDS * (1 + attempt // 3), deadline - now)
                     return await self._attempt(address, item, kind, key, group, limit)
                 except Failure as caught:
                     failure = caught
-                ambiguous = kind in WRITES and (
-                    failure.ambiguous or ambiguous and not failure.recorded)
+                if kind in RECIPES and failure.unknown_request:
+                    # The next store need not search for the result of this attempt.
+                    if is_write:
+                        header.writer.attempt -= 1
+                    await self._exclude(address, outdated, key, deadline)
+                    continue
+                outdated.clear()  # a store may be upgraded during the pause
+                if kind in WAITS and request.wait.ms:
+                    waited_ms = min(request.wait.ms, int((self.io.now() - now) * 1000))
+                    request.wait.ms -= waited_ms
+                    deadline += waited_ms / 1000
+                ambiguous = is_write and (failure.ambiguous or ambiguous and not failure.recorded)
                 if failure.action == "renew token" and not ambiguous:
                     header.writer.token = self._token = failure.detail.fresh_token
                 elif not self._redirect(failure, key, group) or attempt > 1:
                     await self.pause(failure, address, attempt, deadline)
         except errors.Error as error:
-            if ambiguous:
+            if ambiguous and kind not in LEASED_WRITES:
                 raise errors.OutcomeUnknown(f"the write may have been applied: {error}") from None
             raise
 
+    async def _exclude(self, address: str, outdated: set[str], key: bytes, deadline: float) -> None:
+        """Adds a store to those that do not serve RECIPES. Fails if no other store remains."""
+        self.routing.note_outdated(address, self.io.now())
+        outdated.add(address)
+        if not self.routing.has_other_stores(outdated):
+            await self.refresh_map(address, key, deadline)
+        if not self.routing.has_other_stores(outdated):
+            raise errors.FailedPrecondition(
+                "locks, queues and collections need at least one store of release 0.5.0 or later, "
+                f"but all stores are older: {', '.join(sorted(outdated))}")
+
     async def _attempt(self, address: str, item: Message, kind: str, key: bytes, group: int,
                        limit: float) -> Message:
-        result = await self.io.exchange(await self.login.target(address, limit), item, limit)
+        request, target = getattr(item, kind), await self.login.target(address, limit)
+        wait = request.wait.ms / 1000 if kind in WAITS else 0
+        if wait > SHORT_WAIT_SECONDS:
+            result = await exchange_long_wait(self, target, item, limit + wait)
+        else:
+            result = await self.io.exchange(target, item, limit + wait)
         if result.HasField("error"):
             raise Failure.of(result.error)
-        response = getattr(result, WRITES.get(kind, kind))
-        header = response.header
+        response = getattr(result, "write" if kind in SINGLE_WRITES else kind)
+        header, is_write = response.header, _is_write(kind, request)
         self._responded_at = self.io.now()
         self.cluster_id = self.cluster_id or header.cluster_id
         self._token = max(self._token, header.token)
-        if kind in WRITES:
-            self._token_at = self._responded_at
-        # Any replica may serve other reads.
-        if kind in WRITES or kind == "get" and not item.get.read.consistency:
+        # The token of a response may be as old as its wait.
+        if is_write and header.token:
+            self._token_at = max(self._token_at, self._responded_at - wait)
+        # Any replica may serve other reads, and any store serves RECIPES during an upgrade.
+        if header.group_id and (is_write or kind == "get" and not request.read.consistency):
             self.routing.note_leader(header.group_id, header.leader_address)
             if header.group_id != group:
                 self.routing.forget(key)

@@ -36,9 +36,13 @@ class Stores:
         group, now = self.routing.group_of(key), self.io.now()
         if now < self._located_at + (REFRESH_SECONDS if group else LOCATE_PAUSE_SECONDS):
             return group
+        await self.refresh_map(self.routing.address_for(group, now), key, deadline)
+        return self.routing.group_of(key)
+
+    async def refresh_map(self, address: str, key: bytes, deadline: float) -> None:
+        now = self.io.now()
         timeout = min(ATTEMPT_SECONDS, (deadline - now) / 2)
         self._located_at = now + timeout
-        address = self.routing.address_for(group, now)
         item = RequestItem(locate={"start": key, "limit": 1000, "stores": True,
                                    "header": {"cluster_id": self.cluster_id}})
         try:
@@ -49,7 +53,6 @@ class Stores:
         except Failure as failure:
             self.routing.note_failure(address, self.io.now(), failure.lost)
         self._located_at = self.io.now()
-        return self.routing.group_of(key)
 
     async def pause(self, failure: Failure, address: str, attempt: int, deadline: float) -> None:
         """Waits before the next attempt, or raises the error of the call."""

@@ -11,6 +11,7 @@ from kvd._core.arguments import Duration, check_callback, millis
 from kvd._core.connection.session import Session
 from kvd._core.connection.stores import log
 from kvd._core.io import slices
+from kvd._core.kv.lease_pool import LeasePool
 from kvd._core.protocol import Message, RequestItem
 from kvd.model import Condition
 
@@ -31,7 +32,9 @@ class Lease:
         self._keeper, self._on_lost = keeper, on_lost
         self._renewed_at = -math.inf
         self._depends_on: set[Condition] = set()
-        self._ended = False
+        self._ended = self._idle = False
+        self._holds = 0
+        """The number of times that it has been returned to the pool."""
 
     @property
     def alive(self) -> bool:
@@ -58,6 +61,7 @@ class LeaseKeeper:
         self._session, self.io = session, session.io
         self._leases: dict[int, Lease] = {}
         self._inherited: set[int] = set()
+        self._pool = LeasePool()
         self._mutex, self._running = threading.Lock(), False
         self._runs = 0
 
@@ -65,12 +69,13 @@ class LeaseKeeper:
         """The leases remain the parent's."""
         self._inherited.update(self._leases)
         self._leases, self._mutex, self._running = {}, threading.Lock(), False
+        self._pool = LeasePool()
 
     async def request(self, timeout: float | None = None, **fields: object) -> Message:
         deadline = self.io.now() + self._session.timeout(timeout)
         return await self._session.execute_now(RequestItem(lease=fields), b"", deadline)
 
-    async def grant(self, ttl: Duration, on_lost: OnLost | None, id: int = 0,
+    async def grant(self, ttl: Duration, on_lost: OnLost | None = None, id: int = 0,
                     keep_alive: bool = True) -> Lease:
         check_callback(on_lost, "on_lost")
         ttl_ms = millis(ttl, "ttl")
@@ -84,6 +89,17 @@ class LeaseKeeper:
             if not self._running:
                 self._start()
         return lease
+
+    async def borrow(self, ttl: Duration) -> Lease:
+        """A lease without keys, for one lock or take. End its use with `give_back` or `abandon`."""
+        return self._pool.take(millis(ttl, "ttl") / 1000, self.io.now()) or await self.grant(ttl)
+
+    def give_back(self, lease: Lease) -> None:
+        """Requires that the lease certainly has no key."""
+        self._pool.put(lease, self.io.now())
+
+    def idle_ids(self) -> set[int]:
+        return {lease.id for lease in [*self._leases.values()] if lease._idle}
 
     def _start(self) -> None:
         self._running, self._runs = True, self._runs + 1
@@ -103,6 +119,7 @@ class LeaseKeeper:
         """Tries to revoke the lease. If that fails, it expires. `quickly` leaves no time for a
         second attempt after a frozen store."""
         timeout = CLEANUP_SECONDS if quickly else min(lease.ttl, self._session.timeout(None))
+        self.forget(lease)
         lease._ended = True
         try:
             if lease.id not in self._inherited:
@@ -114,8 +131,12 @@ class LeaseKeeper:
 
     async def close(self) -> None:
         leases, self._leases = self._leases, {}
+        await self._abandon_all([*leases.values()])
+
+    async def _abandon_all(self, leases: list[Lease]) -> None:
         reachable = True
-        for lease in list(leases.values()):
+        for lease in leases:
+            self.forget(lease)
             lease._ended = True
             reachable = reachable and await self.abandon(lease)
 
@@ -128,18 +149,20 @@ class LeaseKeeper:
                 for part in slices(due, 10_000):
                     await self._renew(part, timeout)
                 if not due and now >= checked_at + CHECK_KEYS_SECONDS or now >= checked_at + 1:
-                    await self.check_keys(leases, min(timeout, CHECK_KEYS_SECONDS))
+                    await self._check_keys(leases, min(timeout, CHECK_KEYS_SECONDS))
                     checked_at = self.io.now()
                 for lease in leases:
                     if not lease.alive and self._leases.pop(lease.id, None) is not None:
                         self._report_loss(lease)
+                if retired := self._pool.take_retired(self.io.now()):
+                    self.io.spawn(self._abandon_all(retired))
                 await self.io.sleep(TICK_SECONDS)
         except BaseException:
             # The task of a closed loop gets here when it is collected, beside its successor.
             if number == self._runs:
                 self._running = False
-                if self._leases:
-                    log.warning("the renewal of %d leases has stopped", len(self._leases))
+                if used := len(self._leases) - len(self.idle_ids()):
+                    log.warning("the renewal of %d leases has stopped", used)
             raise
 
     def _kept(self) -> list[Lease]:
@@ -162,7 +185,7 @@ class LeaseKeeper:
         for lease, state in zip(leases, response.leases):
             lease._renewed_at = asked if state.ttl_ms else -math.inf
 
-    async def check_keys(self, leases: list[Lease], timeout: float) -> None:
+    async def _check_keys(self, leases: list[Lease], timeout: float) -> None:
         """A lock is also lost if its key is deleted, for example by a restore."""
         deadline = self.io.now() + timeout
         for part in slices([(lease, key) for lease in leases for key in [*lease._depends_on]], 256):
@@ -175,10 +198,12 @@ class LeaseKeeper:
 
     def _report_loss(self, lease: Lease) -> None:
         lease._ended = True
+        if lease._idle:
+            return
         log.warning("lease %d is lost: it has expired, or it or its key was removed", lease.id)
-        if lease._on_lost:
+        if on_lost := lease._on_lost:
             # A callback that blocks or exits must not end the renewal of the other leases.
-            self.io.spawn(_call_on_lost(lease._on_lost, lease.id))
+            self.io.spawn(_call_on_lost(on_lost, lease.id))
 
 
 async def _call_on_lost(on_lost: OnLost, id: int) -> None:

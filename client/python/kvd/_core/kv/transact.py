@@ -2,14 +2,14 @@
 from collections.abc import Awaitable, Callable
 
 from kvd import errors
-from kvd._core.arguments import Duration, prefix_end
+from kvd._core.arguments import Duration
 from kvd._core.connection.session import Session
 from kvd._core.io import T
 from kvd._core.kv.locked_reads import LockedReads
 from kvd._core.kv.messages import batch_item, condition_error
 from kvd._core.kv.snapshot import Snapshot
 from kvd._core.kv.transaction import Transaction
-from kvd._core.protocol import RequestItem, v1
+from kvd._core.protocol import v1
 from kvd.model import Condition, Operation
 
 PAUSE_SECONDS_MAX = 0.1
@@ -130,16 +130,3 @@ async def transact(session: Session, function: Callable[[Transaction], Awaitable
         if longest >= snapshot.remaining():
             raise errors.Timeout(f"not committed after {attempt} attempts: {committer.conflict}")
         await io.sleep(longest * io.random() / 2**64)
-
-
-async def read_view(session: Session, *prefixes: bytes) -> Transaction:
-    """A transaction for reads under the prefixes. It needs no commit, and so cannot conflict,
-    because it reads at the highest timestamp of their groups."""
-    began, timestamp = session.io.now(), 0
-    for start in prefixes:
-        end, done = prefix_end(start), False
-        while not done:
-            probe = RequestItem(scan={"range": {"start": start, "end": end}, "probe": True})
-            part = await session.execute(probe, start, None)
-            timestamp, start, done = max(timestamp, part.read_timestamp), part.resume_key, part.done
-    return Transaction(Snapshot(session, began, began + session.timeout(None), timestamp, b""))

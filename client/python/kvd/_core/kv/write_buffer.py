@@ -9,6 +9,8 @@ from kvd.model import Operation, OrderedKey
 
 INT64 = range(-1 << 63, 1 << 63)
 UPDATES = ("append", "increment")
+SET_VALUE = "set_value"
+"""The kind of a put that keeps the key's TTL and lease."""
 
 
 def _sum(operation: Operation, value: bytes | None) -> bytes:
@@ -37,18 +39,21 @@ class WriteBuffer:
         self.writes: dict[bytes, list[Operation]] = {}
         """For each key: a delete, or an optional put followed by modifications."""
         self.ordered: dict[OrderedKey, Operation] = {}
+        self.added = 0
+        """The number of calls of `add`."""
 
     def add(self, operation: Operation) -> None:
+        self.added += 1
         writes = self.writes.get(operation.key)
         if not writes or operation.kind in ("put", "delete"):
             self.writes[operation.key] = [operation]
             return
         first, last = writes[0], writes[-1]
-        changes_ttl = operation.kind in TTL_CHANGES
-        if changes_ttl and (first.kind == "put" or len(writes) == 1 and last.kind not in UPDATES):
+        changes_ttl, modifies = operation.kind in TTL_CHANGES, last.kind in (*UPDATES, SET_VALUE)
+        if changes_ttl and (first.kind == "put" or len(writes) == 1 and not modifies):
             writes[0] = _with_ttl_change(first, operation)
         elif first.kind == "delete":
-            value = operation.value if operation.kind == "append" else _sum(operation, None)
+            value = _sum(operation, None) if operation.kind == "increment" else operation.value
             writes[0] = Operation("put", operation.key, value, ttl_ms=operation.ttl_ms)
         elif last.kind == operation.kind in UPDATES and last.delta + operation.delta in INT64:
             writes[-1] = dataclasses.replace(last, value=last.value + operation.value,
@@ -87,12 +92,13 @@ class WriteBuffer:
             elif operation.kind == "append":
                 value = (value or b"") + operation.value
             elif operation.kind not in TTL_CHANGES:
-                value = operation.value if operation.kind == "put" else None
+                value = None if operation.kind == "delete" else operation.value
         return value
 
     def compound_keys(self) -> list[bytes]:
         """The keys whose writes no single operation expresses."""
-        return [key for key, writes in self.writes.items() if len(writes) > 1]
+        return [key for key, writes in self.writes.items()
+                if len(writes) > 1 or writes[0].kind == SET_VALUE]
 
     def operations(self, results: dict[bytes, bytes | None]) -> list[Operation]:
         """`results` has the final values of the compound keys."""

@@ -3,8 +3,8 @@ from kvd import errors
 from kvd._core.connection.session import Session
 from kvd._core.kv.keys import Keys
 from kvd._core.kv.leases import Lease
+from kvd._core.protocol import RequestItem
 from kvd._core.recipes.entries import await_change, number_of, parse_counter, read_entries
-from kvd._core.recipes.place import PARTY, take_place
 from kvd.model import Condition, Operation
 
 PARTIES_MAX = 1000
@@ -12,7 +12,7 @@ PARTIES_MAX = 1000
 
 async def _try_to_open(session: Session, name: bytes, parties: int) -> None:
     while True:
-        places, timestamp = await read_entries(session, name + b"/", limit=parties, keys_only=True)
+        places, timestamp = await read_entries(session, name + b"/", parties)
         if len(places) < parties:
             return
         operations = [Operation.delete(place.key) for place in places]
@@ -26,14 +26,15 @@ async def arrive(session: Session, lease: Lease, name: bytes, parties: int, wait
     if not 0 < parties <= PARTIES_MAX:
         raise errors.LimitExceeded(f"parties is {parties}, it must be from 1 to {PARTIES_MAX}")
     until, line, keys = session.io.now() + wait, name + b"/", Keys(session)
-    number = await take_place(session, name, PARTY, lease)
+    enter = RequestItem(acquire={"name": name, "lease_id": lease.id, "mode": "PARTY"})
+    number = (await session.serve(enter)).number
     await _try_to_open(session, name, parties)
     while lease.alive:
-        own, timestamp = await read_entries(session, line, first=number, last=number)
+        own, timestamp = await read_entries(session, line, 1, first=number, last=number)
         if not own:
             break
         if session.io.now() < until:
-            await await_change(session, [line], timestamp, until, first=number, last=number)
+            await await_change(session, own[0].key, timestamp, until)
         elif await keys.delete(own[0].key):
             raise errors.WaitTimeout(f"barrier {name!r}: not all {parties} parties have arrived")
     if parse_counter(name + b"!", await keys.get(name + b"!")) < number or not lease.alive:

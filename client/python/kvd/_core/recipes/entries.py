@@ -1,6 +1,5 @@
-"""Reads and watches the numbered keys of one recipe, without those of nested names."""
+"""Reads and watches the numbered keys of a barrier, without those of nested names."""
 import re
-from collections.abc import Callable
 
 from kvd import errors
 from kvd._core.arguments import prefix_end
@@ -35,61 +34,41 @@ def parse_counter(key: bytes, value: bytes | None) -> int:
     return int(value or 0)
 
 
-def _skipped(prefix: bytes, key: bytes) -> tuple[bytes, bytes]:
-    """The range around `key` that has no other entry. A nested queue may have millions of keys."""
+def _skipped_end(prefix: bytes, key: bytes) -> bytes:
+    """The end of the range after `key` that has no entry. A nested queue may have millions of
+    keys."""
     digits = key[len(prefix):len(prefix) + DIGITS]
     differs = len(prefix) + len(digits) - len(digits.lstrip(b"0123456789"))
-    if differs == len(key):
-        return key, key + b"\0"
-    return key[:differs + 1], prefix_end(key[:differs + 1])
+    return key + b"\0" if differs == len(key) else prefix_end(key[:differs + 1])
 
 
-async def read_entries(session: Session, prefix: bytes, *, first: int = 0, last: int = NUMBER_MAX,
-                       limit: int | None = None, reverse: bool = False,
-                       keys_only: bool = False, at: int | None = None) -> tuple[list[Entry], int]:
-    """Returns the entries and their timestamp."""
+async def read_entries(session: Session, prefix: bytes, limit: int, first: int = 0,
+                       last: int = NUMBER_MAX) -> tuple[list[Entry], int]:
+    """Returns the first entries, without their values, and their timestamp."""
     start, end = numbered(prefix, first), numbered(prefix, last) + b"\0"
-    page = limit or PAGE_ROWS
+    page, at = limit, None
     entries: list[Entry] = []
     while True:
-        scan = Keys(session).scan(start=start, end=end, limit=page, reverse=reverse,
-                                  keys_only=keys_only, at=at)
+        scan = Keys(session).scan(start=start, end=end, limit=page, keys_only=True, at=at)
         rows = [row async for row in scan]
         at = scan.timestamp
         entries += (row for row in rows if is_entry(prefix, row.key))
         if rows:
-            low, high = _skipped(prefix, rows[-1].key)
-            start, end = (start, low) if reverse else (high, end)
-        if len(rows) < page or start >= end or limit and len(entries) >= limit:
+            start = _skipped_end(prefix, rows[-1].key)
+        if len(rows) < page or start >= end or len(entries) >= limit:
             return entries[:limit], at
         page = min(page * 8, PAGE_ROWS)
 
 
-async def count_entries(session: Session, prefix: bytes, at: int,
-                        test: Callable[[int], bool]) -> tuple[int, int]:
-    """Counts all entries, and those whose number passes the test, in bounded memory."""
-    total = passed = first = 0
-    while first <= NUMBER_MAX:
-        page, _ = await read_entries(session, prefix, first=first, limit=PAGE_ROWS, keys_only=True,
-                                     at=at)
-        total, passed = total + len(page), passed + sum(test(number_of(one)) for one in page)
-        if len(page) < PAGE_ROWS:
-            break
-        first = number_of(page[-1]) + 1
-    return total, passed
-
-
-async def await_change(session: Session, prefixes: list[bytes], after: int, until: float, *,
-                       first: int = 0, last: int = NUMBER_MAX, intervals: int = 1) -> None:
-    """Waits for a change of an entry. May return early: the caller reads again in any case."""
+async def await_change(session: Session, key: bytes, after: int, until: float) -> None:
+    """Waits for a change of the key. May return early: the caller reads again in any case."""
     io = session.io
-    until = min(until, io.now() + intervals * READ_AGAIN_SECONDS)
-    keys = {"start": numbered(prefixes[0], first), "end": numbered(prefixes[-1], last) + b"\0"}
-    async with Watcher(session, v1.WatchRequest(range=keys, after=after, keys_only=True)) as watch:
+    until = min(until, io.now() + READ_AGAIN_SECONDS)
+    request = v1.WatchRequest(range={"start": key, "end": key + b"\0"}, after=after, keys_only=True)
+    async with Watcher(session, request) as watch:
         while (wait := until - io.now()) > 0:
             try:
-                changes = (await watch.poll(wait)).changes
+                if (await watch.poll(wait)).changes:
+                    return
             except errors.Error:
                 return await io.sleep(0.05)
-            if any(is_entry(prefix, change.key) for change in changes for prefix in prefixes):
-                return
