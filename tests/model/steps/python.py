@@ -5,7 +5,7 @@ import textwrap
 from model import DATA, Entry, under
 from registry import KEYS, VALUES, step
 from shell import line, require_equal
-from steps.recipes import QUEUES
+from steps.recipes import LOCKS, QUEUES, note_fence
 from stores import SOURCE
 
 JOB = "BINARY = True\ndef map(k, v): yield k, len(v)\ndef reduce(k, v): yield k, sum(v)"
@@ -14,7 +14,7 @@ JOB = "BINARY = True\ndef map(k, v): yield k, len(v)\ndef reduce(k, v): yield k,
 def python(world, program):
     """Runs a program that has a client `db`, and returns its variable `result`."""
     text = (f"import json, kvd\ndb = kvd.connect(timeout=30)\n{textwrap.dedent(program)}\n"
-            "print(json.dumps(result, default=bytes.decode))")
+            "print(json.dumps(result, default=bytes.decode))\ndb.close()")
     return json.loads(world.shell.run(line(
         "env", f"PYTHONPATH={SOURCE}/client/python", "/usr/bin/python3", "-B", "-c", text)).out)
 
@@ -71,7 +71,7 @@ def python_mirror(world, prefix, value):
     require_equal(dict(rows), expected, "a mirror")
 
 
-@step("Kv.Scan", queue=QUEUES)
+@step("Kv.CancelItem, Kv.GetQueue", queue=QUEUES)
 def python_cancel_and_take_batch(world, queue):
     values = world.data.queues.setdefault(queue, [])
     values += ["kept"]
@@ -85,3 +85,29 @@ def python_cancel_and_take_batch(world, queue):
             work.done()""")
     require_equal(found, [True, len(values), values[0], *values[:2]], "a queue in Python")
     del values[:2]
+
+
+@step("Kv.Take, Kv.Finish")
+def python_put_back(world):
+    found = python(world, """
+        queue, result = db.queue("python-returns", max_attempts=1), []
+        db.transact(lambda txn: [queue.push_in(txn, value) for value in "ab"])
+        queue.take(wait=0, ttl=60).put_back()
+        for work in queue.take_batch(3, wait=0, ttl=60):
+            result.append([work.value, work.attempt])
+            work.done()""")
+    require_equal(found, [["a", 1], ["b", 1]], "the items after one was put back")
+
+
+@step("Kv.Acquire, Kv.Release, Kv.GetLeader", name=LOCKS)
+def python_lead(world, name):
+    number, leader = python(world, f"""
+        try:
+            with db.lead({name!r}, "python", wait=0.01, ttl=60) as lock:
+                result = lock.number, db.leader({name!r}).number
+        except kvd.WaitTimeout:
+            result = 0, db.leader({name!r}).number""")
+    require_equal(not number, name in world.model.held, "the refusal of a lock")
+    if number:
+        note_fence(world, name, number)
+    require_equal(leader, world.model.fences[name], "the number of a leader")

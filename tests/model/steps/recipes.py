@@ -22,7 +22,7 @@ def lose_locks(world, prefix):
         world.model.held.remove(name)
 
 
-@step("Kv.Lease", 3, name=LOCKS, recipe=["lock", "lead", "permit"])
+@step("Kv.Lease, Kv.Acquire, Kv.Release", 3, name=LOCKS, recipe=["lock", "lead", "permit"])
 def acquire_or_release(world, name, recipe):
     if name in world.model.held:
         require(world.sdk("holds", name), "a lock was lost")
@@ -78,7 +78,7 @@ def delete_locks(world):
     lose_locks(world, "lock/")
 
 
-@step("elect", 0.5, name=LOCKS)
+@step("elect, Kv.GetLeader", 0.5, name=LOCKS)
 def elect(world, name):
     if name not in world.model.held:
         world.shell.run(f"spawn leader kvctl elect {name} --owner first --ttl-ms 30000")
@@ -93,14 +93,14 @@ def pass_barrier(world, name):
     world.sdk("barrier", name)
 
 
-@step("Kv.Put", 2, queue=QUEUES)
+@step("Kv.Push", 2, queue=QUEUES)
 def push_work(world, queue):
     value = world.name("work")
     world.sdk("push", queue, value)
     world.data.queues.setdefault(queue, []).append(value)
 
 
-@step("Kv.Scan", 3, queue=QUEUES, done=FLAG)
+@step("Kv.Take, Kv.Finish", 3, queue=QUEUES, done=FLAG)
 def take_work(world, queue, done):
     values = world.data.queues.get(queue, [])
     taken = world.sdk("take", queue, "done" if done else "release")

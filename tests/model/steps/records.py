@@ -14,7 +14,12 @@ def has_duplicates(records, field):
     return len({record[field] for record in records.values()}) < len(records)
 
 
-@step("collection put", 4, id=IDS, mail=TEXTS, city=TEXTS, in_python=FLAG)
+def violates_an_index(world, records):
+    return any(world.data.indexes.get(PEOPLE + field) and has_duplicates(records, field)
+               for field in FIELDS)
+
+
+@step("collection put, Kv.WriteRecord", 4, id=IDS, mail=TEXTS, city=TEXTS, in_python=FLAG)
 def put_record(world, id, mail, city, in_python):
     record = {"mail": mail, "city": city}
     after = {**world.data.records, RECORDS + id: record}
@@ -26,14 +31,55 @@ def put_record(world, id, mail, city, in_python):
                 result = True""")
     else:
         refused = world.kvctl("collection", "put", PEOPLE, id, json.dumps(record), codes=None).code
-    violates = any(world.data.indexes.get(PEOPLE + field) and has_duplicates(after, field)
-                   for field in FIELDS)
-    require_equal(bool(refused), violates, "the refusal of a record")
+    require_equal(bool(refused), violates_an_index(world, after), "the refusal of a record")
     if not refused:
         world.data.records = after
 
 
-@step("collection create-index, collection drop-index", 3, field=FIELDS, unique=FLAG)
+@step("Kv.WriteRecord", 2, id=IDS, field=FIELDS, text=TEXTS, in_transaction=FLAG)
+def patch_record(world, id, field, text, in_transaction):
+    found = python(world, f"""
+        def patch(txn):
+            return db.collection({PEOPLE!r}).patch({id!r}, {{{field!r}: {text!r}}}, txn=txn)
+        try:
+            result = db.transact(patch) if {in_transaction} else patch(None)
+        except kvd.UniqueViolation:
+            result = 'refused'""")
+    expected = world.data.records.get(RECORDS + id)
+    if expected:
+        expected = {**expected, field: text}
+        after = {**world.data.records, RECORDS + id: expected}
+        if violates_an_index(world, after):
+            expected = "refused"
+        else:
+            world.data.records = after
+    require_equal(found, expected, "a patched record")
+
+
+@step("Kv.ClearCollection", 0.5)
+def clear_records(world):
+    if world.data.records:
+        deleted = python(world, f"result = db.collection({PEOPLE!r}).clear()")
+        require_equal(deleted, len(world.data.records), "the number of cleared records")
+        world.data.records = {}
+
+
+@step("Kv.GetCollection, Kv.FindRecords", text=TEXTS)
+def find_records_in_python(world, text):
+    found = python(world, f"""
+        people = db.collection({PEOPLE!r})
+        result = {{name: [index.unique, [row.id for row in people.find(name, {text!r}).rows]]
+                  for name, index in people.indexes().items()}}""")
+    expected = {}
+    for index, unique in world.data.indexes.items():
+        field = index.removeprefix(PEOPLE)
+        expected[field] = [unique, sorted(key.removeprefix(RECORDS) for key, record
+                                          in world.data.records.items() if record[field] == text)]
+    require_equal(found, expected, "the records that Python finds")
+
+
+@step("collection create-index, collection drop-index, Kv.ChangeIndex", 3, field=FIELDS,
+      unique=FLAG)
 def create_or_drop_index(world, field, unique):
     if world.data.indexes.pop(PEOPLE + field, None) is not None:
         world.kvctl("collection", "drop-index", PEOPLE, field)
@@ -58,7 +104,7 @@ def find_records(world):
         require_equal([RECORDS + row.split("\t")[0] for row in rows], expected, "an index's order")
 
 
-@step("collection verify, collection repair")
+@step("collection verify, collection repair, Kv.VerifyCollection")
 def lose_and_repair_entries(world):
     if world.data.records and world.data.indexes:
         world.kvctl("delete", "--prefix", PEOPLE + "i/")
