@@ -137,7 +137,7 @@ def test_users_see_only_what_their_roles_allow(page):
     log_in(page, "app")
     page.press("app/")
     page.shows("permitted")
-    assert page.texts("aside a") == ["Keys", "SQL", "Jobs", "Access"]
+    assert page.texts("aside a") == ["Keys", "Collections", "Queues", "SQL", "Jobs", "Access"]
     for name, params, text in (("keys", {"key": "secret/k"}, "app"), ("jobs", {"id": 1}, "job 1"),
                                ("keys", {"prefix": "secret/"}, "administrator"),
                                ("key-space", {}, "role admin")):
@@ -148,6 +148,17 @@ def test_users_see_only_what_their_roles_allow(page):
     log_in(page, "root")
     page.press("Access")
     page.shows("app\tapp/\tread, write, job", "root\tadmin\tSet")
+
+
+def test_the_search_for_queues_covers_the_readable_keys(page, cluster):
+    for name in ("app/mail", "secret/mail"):
+        Api(cluster, user="admin").call("Kv/Push", name=b64(name), value=b64("hello"))
+    page.visit("")
+    page.execute_script("sessionStorage.clear()")
+    page.visit("queues")
+    log_in(page, "app")
+    page.shows("app/mail\t1\t0\t0", "only the keys that your roles allow")
+    assert "secret" not in page.text() and page.texts("[role=alert]") == []
 
 
 def test_an_edit_survives_a_password_change_and_a_rate_limit(page, cluster):

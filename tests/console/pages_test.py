@@ -254,6 +254,7 @@ def test_markup_stays_text(page, db):
 
 def test_revoking_a_lease_releases_its_lock(page, db):
     db.lock("nightly", owner="worker-7", ttl=600).acquire()
+    db.delete("nightly#")  # the counter may expire while the lock is held
     page.visit("access")
     page.shows("nightly\tholder\tworker-7")
     page.press("Revoke")

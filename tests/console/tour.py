@@ -23,7 +23,8 @@ from stores import Cluster  # noqa: E402
 VIEWS = {"overview": ("overview", {}), "cluster": ("cluster", {}), "key-space": ("key-space", {}),
          "table": ("keys", {"prefix": "sales/"}), "key": ("keys", {"key": "config/checkout"}),
          "jobs": ("jobs", {}), "job": ("jobs", {"id": 1}), "access": ("access", {}),
-         "sql": ("sql", {}), "clients": ("clients", {})}
+         "sql": ("sql", {}), "clients": ("clients", {}), "queues": ("queues", {}),
+         "collections": ("collections", {})}
 
 
 def prepare(cluster, db):
@@ -42,6 +43,8 @@ def prepare(cluster, db):
                 split_bytes=1 << 20)
     db.jobs.run("word-count", input="config/", output="words/", continuous=True)
     db.lock("locks/report", owner="worker-3", ttl=60).acquire()
+    db.queue("mail").push("welcome")
+    db.collection("customers").create_index("email", "email", unique=True)
 
 
 def apply_load(db, seconds):

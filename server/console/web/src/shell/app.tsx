@@ -5,10 +5,12 @@ import { CallerContext, MayChange, fetchCaller, logOut, readOnly, useCaller } fr
 import { Access } from "../pages/access/access";
 import { Clients } from "../pages/clients/clients";
 import { Cluster } from "../pages/cluster/cluster";
+import { Collections } from "../pages/collections/collections";
 import { Jobs } from "../pages/jobs/jobs";
 import { KeySpace } from "../pages/key_space/key_space";
 import { Keys } from "../pages/keys/keys";
 import { Overview } from "../pages/overview/overview";
+import { Queues } from "../pages/queues/queues";
 import { Sql } from "../pages/sql/sql";
 import { useQuery } from "../state/query";
 import { link, useRoute } from "../state/route";
@@ -54,6 +56,20 @@ const PAGES = [
     monitor: false,
     icon: "M2 3h2m3 0h7M2 8h2m3 0h7M2 13h2m3 0h7",
   },
+  {
+    path: "collections",
+    title: "Collections",
+    View: Collections,
+    monitor: false,
+    icon: "M2 6h12v8H2zM3.5 4h9M5 2h6",
+  },
+  {
+    path: "queues",
+    title: "Queues",
+    View: Queues,
+    monitor: false,
+    icon: "M2 4v8M5 4v8M8 8h6M11 5l3 3-3 3",
+  },
   { path: "sql", title: "SQL", View: Sql, monitor: false, icon: "M2 4l4 4-4 4M8 12h6" },
   { path: "jobs", title: "Jobs", View: Jobs, monitor: false, icon: "M4 2l9 6-9 6z" },
   {
@@ -78,7 +94,7 @@ function Frame(): ReactNode {
   const theme = useTheme();
   const permitted = PAGES.filter((page) => caller.monitor || !page.monitor);
   const page = path ? PAGES.find((page) => page.path === path) : permitted[0];
-  const title = [params.key ?? params.prefix ?? params.id, page?.title, "kvd"]
+  const title = [params.key ?? params.prefix ?? params.name ?? params.id, page?.title, "kvd"]
     .filter(Boolean)
     .join(" · ");
   useEffect(() => {

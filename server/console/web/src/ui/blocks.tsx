@@ -1,5 +1,6 @@
 // The small parts of all pages.
 import type { ReactNode } from "react";
+import { Code, hasCode } from "../api/client";
 import type { Tone } from "../api/stores";
 import type { Query } from "../state/query";
 import { type Params, link, linkWith } from "../state/route";
@@ -41,6 +42,17 @@ export function Alert(props: { children: string }): ReactNode {
     <p role="alert" className="alert bad">
       {sentence(props.children)}
     </p>
+  );
+}
+
+/** An error in a cell of a table. */
+export function Failure(props: { of: Error }): ReactNode {
+  return hasCode(props.of, Code.permissionDenied) ? (
+    <small title={props.of.message}>No permission</small>
+  ) : (
+    <small className="note" title={props.of.message}>
+      {sentence(props.of.message)}
+    </small>
   );
 }
 

@@ -1,7 +1,6 @@
 // The lines of locks and elections. A place in the line of NAME is the key NAME/NUMBER, with a
-// lease. Its value is x (exclusive) or s (shared), and then its owner. NAME# is their counter.
+// lease. Its value is x (exclusive) or s (shared), and then its owner.
 import type { ReactNode } from "react";
-import { call } from "../../api/client";
 import { range, scanPage } from "../../api/keys";
 import { useQuery } from "../../state/query";
 import { type Bytes, preview, showKey } from "../../text/bytes";
@@ -18,9 +17,10 @@ async function fetchLine(
   leases: v1.LeaseResponse.Lease[],
   signal: AbortSignal,
 ): Promise<ReactNode[][]> {
-  if (!(await call("Kv/Get", { key: btoa(`${name}#`) }, signal)).found) return [];
   const { rows } = await scanPage({ range: range(`${name}/0`, `${name}/:`) }, signal);
-  const places = rows.filter(({ key, value }) => lockOf(key) === name && /^[xs]/.test(value));
+  const places = rows.filter(
+    ({ key, value, version }) => lockOf(key) === name && version?.leased && /^[xs]/.test(value),
+  );
   return places.map(({ key, value, version }, position) => {
     const holds =
       position === 0 || places.slice(0, position + 1).every((place) => place.value.startsWith("s"));
