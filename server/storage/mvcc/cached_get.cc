@@ -8,13 +8,19 @@ absl::StatusOr<std::optional<StoredVersion>> GetThrough(RowCache* rows, const Mv
                                                         std::string_view user_key, Timestamp at,
                                                         bool newest, bool counts) {
   if (const RowCache::Row* row = rows->Find(user_key, at, counts)) {
+    if (row->bytes().empty()) return std::nullopt;
     Attempt::CountBytes(row->bytes().size());
     std::optional<StoredVersion> version(std::in_place, row->timestamp, std::string(row->bytes()));
     if (!version->version.IsLiveAt(at)) return std::nullopt;
     return version;
   }
   auto found = reader.Newest(user_key, at);
-  if (Attempt::HasMissed() || !found.ok() || !found->has_value()) return found;
+  if (Attempt::HasMissed() || !found.ok()) return found;
+  if (!found->has_value()) {
+    // A layer may hide versions that an earlier read sees, so the row is valid only from `at`.
+    if (newest) rows->Insert(user_key, at, "");
+    return found;
+  }
   const StoredVersion& version = **found;
   bool live = version.version.IsLiveAt(at);
   // What has expired by then was not checked, and a read in the past might be given it from here.

@@ -30,7 +30,7 @@ class RowCache {
     bool referenced = false;  // found since it was inserted, or last passed over for eviction
 
     std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_size}; }
-    // An encoded version.
+    // An encoded version; empty if the key had none at `timestamp`.
     std::string_view bytes() const { return {key().data() + key_size, version_size}; }
   };
   struct FreeRow {

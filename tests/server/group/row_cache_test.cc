@@ -146,11 +146,12 @@ TEST(GroupRowCache, FollowsWritesOfOneBatch) {
   EXPECT_EQ(r.Hit("k"), "2");
 }
 
-TEST(GroupRowCache, AbsentKeysAreNotKeptButDeletedOnesAre) {
+TEST(GroupRowCache, AbsentAndDeletedKeysAreKept) {
   Replica r;
   EXPECT_EQ(r.Miss("k"), "-");
-  EXPECT_EQ(r.Miss("k"), "-");
+  EXPECT_EQ(r.Hit("k"), "-");
   r.Put("k", "one");
+  EXPECT_EQ(r.Hit("k"), "one");
   // What a write looks at is kept too.
   r.Write(Op(Operation::Type::kDelete, "k"));
   EXPECT_EQ(r.Hit("k"), "-");

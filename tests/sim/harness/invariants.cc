@@ -66,6 +66,13 @@ void CheckRow(const SimStore& store, const shard::DataGroup& group,
               const storage::MemoryEngine& engine, const storage::RowCache::Row& row) {
   auto newest = NewestOf(engine, std::string(row.key()));
   if (!newest.has_value()) return;
+  if (row.bytes().empty()) {
+    auto live = group.reader().Get(row.key(), std::max(row.timestamp, group.meta().clock));
+    KVD_CHECK_MSG(!live.ok() || !live->has_value(),
+                  absl::StrCat("the row cache of store ", store.id().value(), " has key ",
+                               Printable(row.key()), " as missing"));
+    return;
+  }
   auto version = storage::DecodeVersion(row.bytes());
   Timestamp safe_point = group.meta().safe_point;
   bool removed = *newest == engine.contents().end() && version.has_value() &&
