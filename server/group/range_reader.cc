@@ -161,7 +161,7 @@ absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
         .SearchWriter(key, after, upto, command.writer, RangePageBytes());
   };
   absl::StatusOr<storage::MvccReader::WriterPage> page = storage::MvccReader::WriterPage();
-  if (Timestamp applied = replica_.writers.AppliedAt(command.writer); applied > command.token)
+  if (Timestamp applied = replica_.writers.AppliedAt(command.writer, command.token))
     page = search(applied - 1, applied);
   if (page.ok() && !page->found) page = search(command.token, read->attempt_upto);
   if (Attempt::HasMissed()) return absl::OkStatus();

@@ -181,7 +181,7 @@ absl::StatusOr<std::optional<CommandResult>> Executor::FindDuplicate(const Comma
     return std::optional(CommandResult{.status = std::move(session)});
   if (writers_->IsNew(command.writer, command.token)) return std::nullopt;
   auto found = [&] {
-    if (Timestamp applied = writers_->AppliedAt(command.writer); applied > command.token) {
+    if (Timestamp applied = writers_->AppliedAt(command.writer, command.token)) {
       auto listed = reader_.FindWriter(command.PrimaryKey(), applied - 1, command.writer);
       // The listed attempt may have left no version on this key.
       if (!listed.ok() || listed->has_value()) return listed;

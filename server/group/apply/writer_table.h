@@ -22,20 +22,22 @@ class WriterTable {
     if (token < complete_since_) return false;
     auto it = clients_.find(writer.client);
     if (it == clients_.end() || writer.sequence > it->second->highest) return true;
-    return writer.sequence > it->second->highest_dropped && !AppliedAt(writer);
+    return writer.sequence > it->second->highest_dropped && !AppliedAt(writer, token);
   }
 
-  // The timestamp of the write's last attempt, or 0 if it is not among the latest writes.
-  Timestamp AppliedAt(const storage::WriterId& writer) const {
-    auto it = std::find_if(writes_.rbegin(), writes_.rend(),
-                           [&writer](const Write& write) { return write.writer == writer; });
-    return it == writes_.rend() ? Timestamp() : it->at;
+  // The timestamp of the write's last attempt, or 0 if it is not among the latest writes. All
+  // attempts are later than the write's token.
+  Timestamp AppliedAt(const storage::WriterId& writer, Timestamp token) const {
+    for (auto it = writes_.rbegin(); it != writes_.rend() && it->latest > token; ++it) {
+      if (it->writer == writer && it->at > token) return it->at;
+    }
+    return Timestamp();
   }
 
   // A write was applied at group time `now`.
   void Note(const storage::WriterId& writer, Timestamp now) {
     if (writes_.size() == writes_max_) DropOldestWrite();
-    writes_.push_back({writer, now});
+    writes_.push_back({writer, now, writes_.empty() ? now : std::max(now, writes_.back().latest)});
     auto it = clients_.find(writer.client);
     if (it != clients_.end()) {
       it->second->highest = std::max(it->second->highest, writer.sequence);
@@ -70,6 +72,7 @@ class WriterTable {
   struct Write {
     storage::WriterId writer;
     Timestamp at;
+    Timestamp latest;  // of this write and all before it
   };
 
   void DropOldestWrite() {

@@ -71,6 +71,7 @@ absl::StatusOr<size_t> ReadCache::Fetch(absl::Span<const std::string> keys, size
     if (known == keys.size() || (known >= keys_min && bytes_ >= bytes_max)) return known;
     const size_t count_max = keys_per_request_ != 0 ? keys_per_request_ : kMultiGetKeysMax;
     std::vector<std::string> missing;
+    missing.reserve(std::min(keys.size() - known, count_max));
     for (size_t i = known; i < keys.size() && missing.size() < count_max; ++i) {
       if (i == known || !keys_.contains(keys[i])) missing.push_back(keys[i]);
     }

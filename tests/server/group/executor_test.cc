@@ -319,7 +319,8 @@ TEST(WriterTable, RecognisesReorderedWritesAndNeverAnAppliedOneAsNew) {
     applied.push_back(writer);
     uint64_t earlier = random.Below(i + 1);
     ASSERT_FALSE(table.IsNew(applied[earlier], Timestamp())) << i;
-    ASSERT_EQ(table.AppliedAt(applied[earlier]), Timestamp(earlier + 100 > i ? earlier + 1 : 0));
+    ASSERT_EQ(table.AppliedAt(applied[earlier], Timestamp()),
+              Timestamp(earlier + 100 > i ? earlier + 1 : 0));
   }
 }
 
