@@ -488,3 +488,12 @@ groups:
           summary: "The cluster lacks data of its backup, and makes no backups. Keep clients away until the restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with --replace, or accept the current data with kvctl backup status --dismiss-restore."
           command: "kvctl backup status"
           runbook: "runbook.md#restoreincomplete"
+      - alert: CollectionNeedsRepair
+        expr: max by (job) (kvd_trouble{trouble="collection-needs-repair"}) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queries on the collection's indexes may miss records, and its unique indexes may admit duplicates. Repair the collection, which is safe beside its writers."
+          command: "kvctl collection repair --help"
+          runbook: "runbook.md#collectionneedsrepair"

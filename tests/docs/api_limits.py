@@ -50,6 +50,10 @@ LIMITS = {
         ("Leases named by one request", "{limits.h:kLeasesNamedMax}"),
         ("Keys shown for one lease", "{limits.h:kLeaseKeysShownMax}"),
         ("Parties of a barrier", "{barrier.cc:kPartiesMax}")],
+    "Locks, queues and collections": [
+        ("Wait of one request; the clients repeat it", "{limits.h:kWaitMillisMax}"),
+        ("Items that one request takes or lists", "{queue_keys.h:kQueueBatchMax}"),
+        ("Records in a page of a query", "{find_records.cc:kPageRecordsMax}")],
     "Connections": [
         ("gRPC message size that a client should accept", "{limits.h:kMessageBytesMax}"),
         ("gRPC metadata of one call", "{listener.h:kMetadataBytesMax}"),

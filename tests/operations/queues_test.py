@@ -1,7 +1,8 @@
 """`kvctl queue` as shell scripts use it."""
+import re
 import unittest
 
-from stores import Cluster
+from stores import Cluster, run, until
 
 
 class Queues(unittest.TestCase):
@@ -18,6 +19,18 @@ class Queues(unittest.TestCase):
 
     def assert_no_leases(self) -> None:
         self.assertNotIn("ttl_ms", self.ctl("-o", "json", "lease", "list"))
+
+    def test_metrics_have_the_length_and_the_age(self) -> None:
+        def metrics() -> dict[str, float]:
+            page = run("curl", "-s", f"http://127.0.0.1:{self.cluster.port(1) + 1}/metrics")
+            found = re.findall(r'^kvd_queue_(\w+){.*queue="counted".*} (\S+)$', page, re.M)
+            return {name: float(value) for name, value in found}
+        for delay in (0, 0, 600_000):
+            self.ctl("queue", "push", "counted", "x", "--delay-ms", delay)
+        until(lambda: metrics().get("delayed_items"))
+        counts = metrics()
+        self.assertGreater(counts.pop("oldest_ready_seconds"), 0)
+        self.assertEqual(counts, {"ready_items": 2, "taken_items": 0, "delayed_items": 1})
 
     def test_items_are_pushed_listed_and_cancelled(self) -> None:
         first = self.ctl("queue", "push", "listed", text="a\tb").strip()

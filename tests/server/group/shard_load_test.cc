@@ -81,6 +81,20 @@ TEST(ShardLoad, AHotKeyIsNotSplitForEver) {
   EXPECT_EQ(split.hot_percent, 70u);
 }
 
+TEST(ShardLoad, TheKeysOfAQueueOrACollectionStayTogether) {
+  std::vector<std::string> queue(10, "mail#"), collection(10, "users/.collection");
+  for (int i = 0; i < 50; ++i) {
+    queue.push_back(absl::StrCat("mail/00000000000010", 10 + i));
+    queue.push_back(absl::StrCat("mail!00000000000010", 10 + i));
+    collection.push_back("users/r/" + KeyOf(i));
+    collection.push_back("users/i/" + KeyOf(i));
+  }
+  EXPECT_EQ(SplitByLoad(queue).hot_key, "mail");
+  EXPECT_EQ(SplitByLoad(collection).hot_key, "users");
+  queue.insert(queue.end(), collection.begin(), collection.end());
+  EXPECT_EQ(SplitByLoad(queue).key, "users");
+}
+
 // What is asked in turns must not hide which keys there are.
 TEST(ShardLoad, APatternInTimeDoesNotHideKeys) {
   ShardLoad load(3);
