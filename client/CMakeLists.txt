@@ -77,7 +77,7 @@ kvd_folder(tools/backup/directory DEPS kvd_proto_archive PRIVATE_DEPS kvd_proto_
 kvd_folder(tools/backup
   DEPS kvd_client_lib_bulk kvd_client_tools_atomic kvd_client_tools_backup_directory kvd_client_tools_backup_leases
     kvd_client_tools_rows kvd_client_tools_tables
-  PRIVATE_DEPS kvd_client_tools_admin kvd_client_tools_etcd_import absl::flat_hash_map absl::time xxhash)
+  PRIVATE_DEPS kvd_client_tools_admin kvd_client_tools_etcd_import kvd_proto_collection absl::flat_hash_map absl::time xxhash)
 
 # Accesses backup targets through the stores, and verifies, prunes and rekeys backups.
 kvd_folder(tools/targets DEPS kvd_client_tools_backup)
@@ -85,7 +85,7 @@ kvd_folder(tools/targets DEPS kvd_client_tools_backup)
 # Reads the versions of keys, compares a range at two timestamps, and reverts it.
 kvd_folder(tools/history
   DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types absl::flat_hash_set
-  PRIVATE_DEPS kvd_client_lib_collection kvd_client_lib_kv)
+  PRIVATE_DEPS kvd_client_lib_collection kvd_client_lib_kv kvd_proto_collection)
 
 # Reads CSV, JSON and text files.
 kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)

@@ -34,7 +34,7 @@ kvd_folder(group/state DEPS kvd_raft_core kvd_server_group_etcd kvd_server_stora
 # Measures the storage under quotas, and applies them to writes.
 kvd_folder(group/usage DEPS kvd_server_group_state)
 # Executes commands on storage.
-kvd_folder(group/apply DEPS kvd_server_group_usage absl::flat_hash_map)
+kvd_folder(group/apply DEPS kvd_server_group_usage absl::flat_hash_map PRIVATE_DEPS kvd_proto_collection)
 
 # Snapshots, exports, verification and rebuilding.
 kvd_folder(group/maintenance DEPS kvd_raft_host kvd_server_group_apply)
@@ -179,7 +179,8 @@ kvd_folder(controller/standby
   PRIVATE_DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_request_protocol)
 
 # The tasks of backups, verifications and restores on a store.
-kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_cluster_replicas kvd_server_request)
+kvd_folder(backup/agent DEPS kvd_proto_archive kvd_server_cluster_bulk kvd_server_cluster_replicas kvd_server_request
+  PRIVATE_DEPS kvd_proto_collection)
 
 # The tasks that copy versions to a standby.
 kvd_folder(backup/standby DEPS kvd_server_backup_agent kvd_server_cluster_standby)

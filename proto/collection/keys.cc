@@ -4,6 +4,7 @@
 #include "proto/collection/entry_tuple.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "proto/types/etcd_keyspace.h"
 
 namespace kvd::collections {
 namespace {
@@ -60,6 +61,11 @@ std::string_view PrefixOfKey(std::string_view key) {
       return key.substr(0, slash == 0 ? 0 : slash + 1);
   }
   return {};
+}
+
+bool HasRecordForm(std::string_view key) {
+  const size_t prefix_bytes = PrefixOfKey(key).size();
+  return prefix_bytes != 0 && key[prefix_bytes] == 'r' && !IsInEtcdRegion(key);
 }
 
 std::vector<Keys> CollectionsAround(std::string_view key) {

@@ -45,6 +45,9 @@ class Keys {
 // The name and its slash, if the key has the form of a record, an entry or a definition; otherwise
 // empty. The collection need not exist.
 std::string_view PrefixOfKey(std::string_view key);
+// Whether the key has the form of a record. The collection need not exist. A bulk change writes
+// such a key even if its expiry time has passed, so that the expiry deletes its index entries too.
+bool HasRecordForm(std::string_view key);
 // The collections that would have this key or bound of a range under their prefixes.
 std::vector<Keys> CollectionsAround(std::string_view key);
 

@@ -104,6 +104,7 @@ void Node::OnGroupCreated(GroupId id) {
     dispatcher->OnRevision(id, revision);
   };
   local->group->on_transactions = [dispatcher, id] { dispatcher->TendTransactions(id); };
+  local->group->on_due_records = std::bind_front(&service::Dispatcher::ExpireRecords, dispatcher);
   if (local->machine != nullptr) {
     roles_.Create(*local, identity().birth);
   } else {

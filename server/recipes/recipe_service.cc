@@ -8,6 +8,7 @@
 #include "server/recipes/collection/bypassed_collections.h"
 #include "server/recipes/collection/collections.h"
 #include "server/recipes/collection/direct_write.h"
+#include "server/recipes/collection/record_expiry.h"
 #include "server/recipes/collection/repair_mark.h"
 #include "server/recipes/lock/counter.h"
 #include "server/recipes/lock/lock.h"
@@ -166,6 +167,16 @@ void RecipeService::MarkCollections(const std::vector<std::string>& prefixes,
   parts_->runner.Run(
       /*owner=*/0, [candidates](Transaction& t) { return MarkIndexed(t, candidates); },
       [done = std::move(done)](const Outcome& outcome) { done(outcome.status); });
+}
+
+void RecipeService::ExpireRecords(std::vector<shard::DueRecord> records,
+                                  std::function<void(bool)> done) {
+  parts_->runner.Run(
+      /*owner=*/0,
+      [this, records = std::move(records)](Transaction& t) {
+        return DeleteDueRecords(parts_->context, t, records);
+      },
+      [done = std::move(done)](const Outcome& outcome) { done(outcome.applied); });
 }
 
 }  // namespace kvd::served

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "proto/foundation/base/ids.h"
+#include "server/group/state/command.h"
 #include "server/recipes/base/context.h"
 #include "server/recipes/census.h"
 
@@ -41,6 +42,9 @@ class RecipeService {
   // back immediately, and does not after this object's destruction.
   void MarkCollections(const std::vector<std::string>& prefixes,
                        std::function<void(const absl::Status&)> done);
+  // Deletes some of the records with their index entries, if they are unchanged, and reports
+  // whether it has deleted any. Calls back as MarkCollections does.
+  void ExpireRecords(std::vector<shard::DueRecord> records, std::function<void(bool)> done);
 
  private:
   struct Parts;

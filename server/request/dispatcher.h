@@ -62,6 +62,10 @@ class Dispatcher {
                        std::function<void(const absl::Status&)> done) {
     recipes_.service()->MarkCollections(prefixes, std::move(done));
   }
+  // Serves DataGroup::on_due_records.
+  void ExpireRecords(std::vector<shard::DueRecord> records, std::function<void(bool)> done) {
+    recipes_.service()->ExpireRecords(std::move(records), std::move(done));
+  }
   // The cluster has at least this version.
   void RaiseClusterVersion(uint32_t version) { recipes_.service()->RaiseClusterVersion(version); }
 

@@ -77,14 +77,13 @@ class Bypass(unittest.TestCase):
         writes = {
             "duplicate": lambda users: self.put(users, "eve", "a"),
             "invalid": lambda users: self.put(users, "eve", []),
-            "ttl": lambda users: self.put(users, "eve", "e", ttl_ms=HOUR),
             "lease": lambda users: self.put(users, "eve", "e", lease_id=lease),
             "append": lambda users: self.assertEqual(
                 self.kv.call("Kv.Append", key=users.key("r/eve"), suffix=b"{}").length, 2),
             "increment": lambda users: self.assertEqual(
                 self.kv.call("Kv.Increment", key=users.key("r/eve"), delta=5).counter, 5),
-            "ttl change": lambda users: self.kv.call("Kv.Batch", operations=[
-                {"key": users.key("r/ann"), "change_ttl": {"set_ms": HOUR}}]),
+            "ttl of the definition": lambda users: self.kv.call("Kv.Batch", operations=[
+                {"key": users.key(".collection"), "change_ttl": {"set_ms": HOUR}}]),
             "otherwise": lambda users: self.kv.call(
                 "Kv.Txn", compare=[{"key": users.key("r/ann"), "absent": True}],
                 failure=[{"key": users.key("r/ann"), "delete": {}}]),
@@ -103,6 +102,8 @@ class Bypass(unittest.TestCase):
         users, plain = self.users(), Collection(self.kv, "plain")
         users.store({"r/ann": {"email": "a", "age": 31}})
         self.put(users, "ann", "b", ttl_ms=HOUR, conditions=[{"key": b"none", "absent": False}])
+        self.kv.call("Kv.Batch", operations=[
+            {"key": users.key("r/ann"), "change_ttl": {"set_ms": HOUR}}])
         self.kv.call("Kv.DeleteRange", range={"start": users.key("r/b"), "end": users.key("r0")})
         self.assertFalse(users.needs_repair())
         self.kv.call("Kv.DeleteRange", range={"start": users.key(""), "end": users.key("z")})
@@ -123,6 +124,15 @@ class Bypass(unittest.TestCase):
         self.assertTrue(users.needs_repair())
         users.verify(repair=True)
         self.assertFalse(users.needs_repair())
+
+    def test_health_reports_the_mark_until_the_repair(self) -> None:
+        def reported() -> bool:
+            return 'collection "unwell"' in self.ctl("health", code=None)
+        users = self.users("unwell")
+        self.kv.call("Kv.Append", key=users.key("r/cy"), suffix=b"{}")
+        until(reported)
+        users.verify(repair=True)
+        until(lambda: not reported())
 
     def test_a_delete_at_a_full_quota_leaves_the_mark(self) -> None:
         users = self.users("full")

@@ -13,6 +13,7 @@
 #include "client/tools/backup/restore_tables.h"
 #include "client/tools/rows/batch_writer.h"
 #include "proto/archive/frame_reader.h"
+#include "proto/collection/keys.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
@@ -294,7 +295,8 @@ class Restoration {
 
   absl::Status Write(Row& row) {
     std::optional<milliseconds> ttl = row.deleted() ? std::nullopt : TtlOf(row.version());
-    if (!ttl) return Delete(row.key());
+    if (!ttl && (row.deleted() || !add_ || !collections::HasRecordForm(row.key())))
+      return Delete(row.key());
     if (add_) {
       uint64_t latest_ms = MillisOf(Timestamp(options_.now)) + kTtlMillisMax;
       uint64_t expires_at_ms = std::min(MillisOf(Timestamp(row.version().expires_at())), latest_ms);

@@ -1,10 +1,20 @@
 #include "client/tools/history/undo_rows.h"
 
 #include "client/tools/history/undo_rule.h"
+#include "proto/collection/keys.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 
 namespace kvd::history {
+namespace {
+
+BulkRow EarlierRow(const ChangedKey& changed) {
+  return {.key = changed.key,
+          .value = changed.before->value,
+          .expires_at_ms = MillisOf(Timestamp(changed.before->expires_at))};
+}
+
+}  // namespace
 
 void UndoCounts::Skip(std::string_view key, const char* reason) {
   ++skipped;
@@ -64,6 +74,7 @@ absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const bac
     case UndoAction::kPutWithLease: return RevertLeased(changed);
     case UndoAction::kExpire:
       counts_.Skip(changed.key, "its expiry time has passed");
+      if (collections::HasRecordForm(changed.key)) return add(EarlierRow(changed));
       if (!changed.after) break;
       [[fallthrough]];
     case UndoAction::kDelete: return Delete(changed.key, add);
@@ -74,9 +85,7 @@ absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const bac
         break;
       }
       ++counts_.written;
-      return add({.key = changed.key,
-                  .value = changed.before->value,
-                  .expires_at_ms = MillisOf(Timestamp(changed.before->expires_at))});
+      return add(EarlierRow(changed));
   }
   return absl::OkStatus();
 }

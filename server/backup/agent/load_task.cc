@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/collection/keys.h"
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -90,8 +91,10 @@ void LoadTask::TakeRow(const Row& row) {
   if (AddOverridesBelow(row.key()) || row.version().leased()) return;
   const uint64_t now_ms = MillisOf(Timestamp(request_.source().now()));
   const uint64_t expiry_ms = MillisOf(Timestamp(row.version().expires_at()));
-  if (expiry_ms != 0 && expiry_ms <= now_ms)
-    return result_.mutable_loaded()->set_expired(result_.loaded().expired() + 1);
+  if (expiry_ms != 0 && expiry_ms <= now_ms) {
+    result_.mutable_loaded()->set_expired(result_.loaded().expired() + 1);
+    if (!collections::HasRecordForm(row.key())) return;
+  }
   // The clock of this cluster can be behind that of the backup's.
   Add({.key = row.key(),
        .value = row.version().value(),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/collection/keys.h"
 #include "proto/foundation/runtime/attempt.h"
 #include "proto/types/key_range.h"
 #include "server/group/etcd/stamp.h"
@@ -52,6 +53,7 @@ bool Expirer::full() const { return looked_ >= limit_ || bytes_ >= kValueBytesRe
 
 absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp timestamp) {
   timestamp_ = timestamp;
+  lists_records_ = command.lists_records;
   limit_ = std::min(command.limit, kKeysMax);
   meta_->expiring.millis = std::max(meta_->expiring.millis, command.expiring_ms);
   meta_->expiring.wall_ms = command.wall_ms;
@@ -99,8 +101,9 @@ absl::Status Expirer::TakeParked() {
       continue;
     }
     batch_->Delete(it->key());
-    absl::Status taken = Take(ParkedKeyOf(NameOf(it->key())));
-    if (!taken.ok()) return taken;
+    absl::StatusOr<bool> keeps_hint = Take(ParkedKeyOf(NameOf(it->key())));
+    if (!keeps_hint.ok()) return keeps_hint.status();
+    if (*keeps_hint) Park(id, ParkedKeyOf(NameOf(it->key())));
     it->Next();
   }
   if (!it->status().ok()) return it->status();
@@ -116,13 +119,14 @@ absl::Status Expirer::TakeDue() {
   if (from >= end) return absl::OkStatus();
   auto it = view_->SeekFirst(Bounds(group_, from, end));
   for (; it->Valid() && !full(); it->Next()) {
-    batch_->Delete(it->key());
-    absl::Status taken = Take(DueKeyOf(NameOf(it->key())));
-    if (!taken.ok()) return taken;
+    absl::StatusOr<bool> keeps_hint = Take(DueKeyOf(NameOf(it->key())));
+    if (!keeps_hint.ok()) return keeps_hint.status();
+    if (*keeps_hint) end = std::min(end, std::string(NameOf(it->key())));
+    if (!*keeps_hint) batch_->Delete(it->key());
   }
   if (!it->status().ok()) return it->status();
   result_.more = result_.more || it->Valid();
-  meta_->due_from = it->Valid() ? std::string(NameOf(it->key())) : end;
+  meta_->due_from = it->Valid() ? std::min(end, std::string(NameOf(it->key()))) : end;
   return absl::OkStatus();
 }
 
@@ -130,7 +134,7 @@ absl::Status Expirer::TakeAwaited(const std::vector<std::string>& keys) {
   for (const std::string& key : keys) {
     if (bytes_ >= 2 * kValueBytesReadMax) break;
     if (std::ranges::any_of(due_, [&key](const auto& row) { return row.first == key; })) continue;
-    if (absl::Status taken = Take(key); !taken.ok()) return taken;
+    if (absl::Status taken = Take(key).status(); !taken.ok()) return taken;
   }
   return absl::OkStatus();
 }
@@ -159,31 +163,54 @@ uint64_t Expirer::DelayMillis(const GroupMeta& meta, Timestamp now) {
   return MillisOf(now) - MillisOf(std::min(now, meta.CopiedUpto())) + kMarginMillis;
 }
 
-// A record is a hint: the key may have been written anew, deleted, or moved away since.
-absl::Status Expirer::Take(std::string_view key) {
+bool Expirer::IsWritable(std::string_view key) const {
+  return meta_->shards.Serving(key) != nullptr && !meta_->outputs.BlocksExpiry(key) &&
+         !meta_->transactions.IsLocked(key);
+}
+
+absl::StatusOr<bool> Expirer::MayHaveEntries(std::string_view key) const {
+  if (!lists_records_ || !collections::HasRecordForm(key)) return false;
+  const collections::Keys keys(collections::PrefixOfKey(key));
+  if (!IsWritable(keys.definition())) return true;
+  auto definition = reader_.Get(keys.definition(), timestamp_);
+  if (!definition.ok()) return definition.status();
+  return definition->has_value();
+}
+
+// Since the hint was stored, the key may have been written again, deleted, or moved away.
+absl::StatusOr<bool> Expirer::Take(std::string_view key) {
   ++looked_;
   const ShardDescriptor* shard = meta_->shards.At(key);
-  if (shard == nullptr) return absl::OkStatus();
-  bool locked = meta_->outputs.BlocksExpiry(key) || meta_->transactions.IsLocked(key);
-  bool blocked = shard->state != ShardState::kServing || locked;
+  if (shard == nullptr) return false;
+  const bool blocked = !IsWritable(key);
   // The hint may belong to a staged row, which must be examined again after its commit.
   if (blocked || meta_->outputs.HasExpiringRows(shard->range)) Park(shard->id, key);
-  if (blocked) return absl::OkStatus();
-  if (!meta_->standby.writable()) return ParkIfDue(shard->id, key);
+  if (blocked) return false;
+  if (!meta_->standby.writable()) {
+    if (absl::Status parked = ParkIfDue(shard->id, key); !parked.ok()) return parked;
+    return false;
+  }
   auto newest = reader_.Newest(key, timestamp_);
   if (!newest.ok()) return newest.status();
-  if (!newest->has_value()) return absl::OkStatus();
+  if (!newest->has_value()) return false;
   const storage::Version& version = (*newest)->version;
   bytes_ += version.value.size();
-  uint64_t end_ms = EndOf(version.expiry);
-  bool due = version.kind == storage::VersionKind::kValue && end_ms != 0 &&
-             end_ms <= meta_->expiring.millis;
-  // Two records may name the same key, and etcd's watchers must get one event.
-  if (due && meta_->etcd.open())
-    due =
-        std::none_of(due_.begin(), due_.end(), [key](const auto& row) { return row.first == key; });
-  if (due) due_.emplace_back(key, meta_->etcd.open() ? etcd::ChargedBytes(key, version.value) : 0);
-  return absl::OkStatus();
+  const uint64_t end_ms = EndOf(version.expiry);
+  if (version.kind != storage::VersionKind::kValue || end_ms == 0 ||
+      end_ms > meta_->expiring.millis)
+    return false;
+  absl::StatusOr<bool> listed = MayHaveEntries(key);
+  if (!listed.ok()) return listed;
+  if (*listed) {
+    result_.due_records.push_back(
+        {std::string(key), std::string(version.value), (*newest)->timestamp});
+    return true;
+  }
+  // Two hints may name the same key, and etcd's watchers must get one event.
+  if (!meta_->etcd.open() ||
+      std::ranges::none_of(due_, [key](const auto& row) { return row.first == key; }))
+    due_.emplace_back(key, meta_->etcd.open() ? etcd::ChargedBytes(key, version.value) : 0);
+  return false;
 }
 
 absl::StatusOr<std::optional<uint64_t>> Expirer::NextDue(const storage::View& view, GroupId group,

@@ -5,6 +5,9 @@
 // A due key that can't be written to now, since its shard arrives or leaves or an output is being
 // published there, is parked, and comes up again once nothing stands in the way.
 //
+// A record of a collection must be deleted together with its index entries, which other groups may
+// have. It is only listed in the result, and keeps its hint until the leader has deleted it.
+//
 // Deterministic: the same state and command give the same writes on every replica.
 #pragma once
 
@@ -52,7 +55,10 @@ class Expirer {
   absl::Status TakeParked();
   absl::Status TakeDue();
   absl::Status TakeAwaited(const std::vector<std::string>& keys);
-  absl::Status Take(std::string_view key);
+  // Returns whether the key's hint is still needed.
+  absl::StatusOr<bool> Take(std::string_view key);
+  bool IsWritable(std::string_view key) const;
+  absl::StatusOr<bool> MayHaveEntries(std::string_view key) const;
   void Park(ShardId shard, std::string_view key);
   absl::Status ParkIfDue(ShardId shard, std::string_view key);
   void Delete(const std::string& key, std::string_view stamp);
@@ -66,6 +72,7 @@ class Expirer {
   storage::RowCache* const rows_;
   RecentWrites* const recent_;
   Timestamp timestamp_;
+  bool lists_records_ = false;
   uint32_t limit_ = 0;
   uint32_t looked_ = 0;
   size_t bytes_ = 0;                                   // of values that were read

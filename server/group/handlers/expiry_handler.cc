@@ -129,7 +129,7 @@ bool ExpiryHandler::MustAwait(const KeyRange& range) {
 }
 
 void ExpiryHandler::Hurry() {
-  if (reads_wait_) Tick();
+  if (reads_wait_ && !deleting_records_) Tick();
 }
 
 bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
@@ -185,6 +185,7 @@ void ExpiryHandler::ProposeExpire() {
   command.limit = replica_.options.expired_keys_max;
   command.awaited_keys.assign(awaited_keys_.begin(), awaited_keys_.end());
   awaited_keys_.clear();
+  command.lists_records = replica_.cluster_version >= kServedRecipesClusterVersion;
   expire_proposed_ = true;
   auto at_once = std::make_shared<bool>(true);
   log_->Propose(std::move(command),
@@ -194,13 +195,27 @@ void ExpiryHandler::ProposeExpire() {
                   expire_proposed_ = false;
                   // Rejected: the log may know nothing of the clock yet.
                   if (*at_once) return expiring_.Restart();
+                  const bool has_records = result.ok() && !result->due_records.empty();
+                  if (has_records) DeleteRecords(result->due_records);
                   if (std::exchange(reads_wait_, false) && replica_.events.on_shards_changed)
                     replica_.events.on_shards_changed();
-                  if (!result.ok() || !result->more) return;
+                  if (!result.ok() || !result->more || has_records) return;
                   // Other requests run before the next deletions.
                   replica_.loop->Post(alive.Bind([this] { Tick(); }));
                 });
   *at_once = false;
+}
+
+// After a deletion without progress, the next regular tick tries again.
+void ExpiryHandler::DeleteRecords(std::vector<DueRecord> records) {
+  if (!replica_.events.on_due_records || std::exchange(deleting_records_, true)) return;
+  // An entry is being applied, so nothing can be proposed in this task.
+  replica_.loop->Post(replica_.lifetime.Bind([this, records = std::move(records)]() mutable {
+    replica_.events.on_due_records(std::move(records), replica_.lifetime.Bind([this](bool deleted) {
+      deleting_records_ = false;
+      if (deleted) replica_.loop->Post(replica_.lifetime.Bind([this] { Tick(); }));
+    }));
+  }));
 }
 
 const std::optional<uint64_t>& ExpiryHandler::NextDue() {

@@ -52,6 +52,7 @@ class ExpiryHandler final : public CommandHandler {
   // Returns whether the leader knows the expiry clock's time, which it then has proposed too.
   bool ResumeExpiringClock();
   void ProposeExpire();
+  void DeleteRecords(std::vector<DueRecord> records);
   const std::optional<uint64_t>& NextDue();
   Timestamp NextExpiry();
   Timestamp FirstExpiry();
@@ -62,6 +63,7 @@ class ExpiryHandler final : public CommandHandler {
   ExpiringClock expiring_;
   PeerClocks peer_clocks_;
   bool expire_proposed_ = false;
+  bool deleting_records_ = false;
   bool reads_wait_ = false;
   std::set<std::string> awaited_keys_;
   OverdueSpan overdue_;

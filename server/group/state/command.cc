@@ -196,6 +196,7 @@ bool DecodeFields(Reader& r, Command* c) {
       if (c->expiring_ms == 0 || !DecodeMarks(r, &c->marks)) return false;
       for (uint64_t left = r.Done() ? 0 : r.Count(); left > 0 && r.ok(); --left)
         c->awaited_keys.emplace_back(r.Bytes());
+      c->lists_records = !r.Done() && r.Byte() == 1;
       return true;
   }
   return false;
@@ -349,8 +350,9 @@ std::string Encode(const Command& c) {
       w.Varint(c.limit);
       w.Fixed64(c.wall_ms);
       EncodeMarks(w, c.marks);
-      if (!c.awaited_keys.empty()) w.Varint(c.awaited_keys.size());
+      if (!c.awaited_keys.empty() || c.lists_records) w.Varint(c.awaited_keys.size());
       for (const std::string& key : c.awaited_keys) w.Bytes(key);
+      if (c.lists_records) w.Byte(1);
       break;
   }
   return out;

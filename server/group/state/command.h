@@ -169,6 +169,8 @@ struct Command {
   std::vector<ClockMark> marks;
   // kExpire: keys that reads wait for. They are deleted if they are due, whatever their turn.
   std::vector<std::string> awaited_keys;
+  // kExpire, from cluster version 23: keys that may be records are listed instead of deleted.
+  bool lists_records = false;
 
   // The first key named: holds the outcome that later attempts find. Requires: a write.
   const std::string& PrimaryKey() const;
@@ -195,6 +197,13 @@ absl::StatusOr<Command> DecodeCommandAt(std::string_view entry, uint32_t positio
 // seen.
 absl::Status Validate(const Command& command);
 
+// A key whose TTL has elapsed, and which may be a record with index entries.
+struct DueRecord {
+  std::string key;
+  std::string value;
+  Timestamp version;
+};
+
 struct CommandResult {
   // Not OK: refused, nothing was applied.
   absl::Status status;
@@ -218,6 +227,7 @@ struct CommandResult {
   uint64_t deleted = 0;  // kDeleteRange, kExpire
   bool more = false;     // the limit ended it
   std::string resume_key;
+  std::vector<DueRecord> due_records;  // kExpire
 
   std::string answer;  // kMachine; kShard: StepAnswer; kOutput: OutputAnswer; kTransaction; kEtcd
 };

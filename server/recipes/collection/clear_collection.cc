@@ -61,7 +61,7 @@ class Clearing {
                         .keys_only = true},
                        Validation::kNone);
     if (!scan.ok() || (*scan)->rows.empty()) return scan.status();
-    std::vector<std::string> record_keys, unique_entries;
+    std::vector<std::string> record_keys;
     for (const v1::ScanResponse::Row& row : (*scan)->rows) record_keys.push_back(row.key());
     auto values = t.MultiGetSome(record_keys, 1);
     if (!values.ok()) return values.status();
@@ -69,21 +69,11 @@ class Clearing {
     for (size_t i = 0; i < values->size(); ++i) {
       if ((*values)[i] == nullptr) continue;
       records.emplace_back(keys().SuffixOf(record_keys[i]), (*values)[i]->value());
-      for (const collections::NamedIndex& index : indexes) {
-        if (index.second.unique)
-          unique_entries.push_back(records.back().EntryIn(keys(), index).value_or(""));
-      }
-    }
-    // UpdateEntries then needs no request.
-    std::erase(unique_entries, "");
-    absl::Status status = t.MultiGet(unique_entries, Validation::kNone).status();
-    for (const collections::Record& record : records) {
-      if (status.ok()) status = UpdateEntries(t, keys(), indexes, &record, nullptr);
-      t.Delete(keys().Record(record.id()));
+      t.Delete(record_keys[i]);
     }
     response().set_deleted(records.size());
     ContinueWith({std::string(keys().SuffixOf(record_keys[values->size() - 1])) + '\0', ids.end});
-    return status;
+    return DeleteEntries(t, keys(), indexes, records);
   }
 
   // Without records, every entry is stale, and without entries the collection needs no repair.

@@ -16,9 +16,10 @@ namespace {
 constexpr int kMaintainedOperationsMax = 100;
 constexpr int kMaintenanceTriesMax = 8;
 
+// The end of a lease deletes a record without its entries; the end of a TTL deletes both.
 bool IsPlain(const v1::BatchOperation& operation) {
-  return operation.has_delete_() ||
-         (operation.has_put() && operation.put().ttl_ms() == 0 && operation.put().lease_id() == 0);
+  return operation.has_delete_() || operation.has_change_ttl() ||
+         (operation.has_put() && operation.put().lease_id() == 0);
 }
 
 // Whether the error may be due to the conditions and operations that were added to a write.
@@ -143,7 +144,7 @@ class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
 
   absl::Status AddEntries(Transaction& t, const v1::BatchOperation& operation) const {
     const collections::Keys* keys = IndexedCollectionOf(operation.key());
-    if (keys == nullptr) return absl::OkStatus();
+    if (keys == nullptr || operation.has_change_ttl()) return absl::OkStatus();
     const std::string read[] = {operation.key(), keys->definition()};
     auto values = t.MultiGet(read);
     if (!values.ok() || values->back() == nullptr) return values.status();

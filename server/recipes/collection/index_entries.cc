@@ -67,6 +67,24 @@ absl::Status UpdateEntries(Transaction& t, const Keys& keys, const collections::
   return status;
 }
 
+absl::Status DeleteEntries(Transaction& t, const Keys& keys, const collections::Indexes& indexes,
+                           const std::vector<Record>& records) {
+  std::vector<std::string> unique_entries;
+  for (const NamedIndex& index : indexes) {
+    if (!index.second.unique) continue;
+    for (const Record& record : records) {
+      if (auto entry = record.EntryIn(keys, index); entry.ok())
+        unique_entries.push_back(*std::move(entry));
+    }
+  }
+  // UpdateEntries then needs no request.
+  absl::Status status = t.MultiGet(unique_entries, Validation::kNone).status();
+  for (const Record& record : records) {
+    if (status.ok()) status = UpdateEntries(t, keys, indexes, &record, nullptr);
+  }
+  return status;
+}
+
 bool ProducesEntry(const Keys& keys, const NamedIndex& index, const std::string& id,
                    Transaction::Value record, const std::string& entry) {
   return record != nullptr &&

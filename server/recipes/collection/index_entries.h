@@ -14,6 +14,10 @@ namespace kvd::served {
 absl::Status UpdateEntries(Transaction& t, const collections::Keys& keys,
                            const collections::Indexes& indexes, const collections::Record* before,
                            const collections::Record* after);
+// The same for the deletion of several records.
+absl::Status DeleteEntries(Transaction& t, const collections::Keys& keys,
+                           const collections::Indexes& indexes,
+                           const std::vector<collections::Record>& records);
 
 // Whether the stored record with this ID produces the entry. `record` may be null.
 bool ProducesEntry(const collections::Keys& keys, const collections::NamedIndex& index,

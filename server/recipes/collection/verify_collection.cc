@@ -147,10 +147,12 @@ class Verification : public std::enable_shared_from_this<Verification> {
     state_.invalid = before_.invalid;
     auto values = t.MultiGetSome(page, all ? page.size() : 1);
     if (!values.ok()) return values.status();
-    // A repair neither completes an index that is being built, nor prevents an expiry.
+    // A repair neither completes an index that is being built, nor prevents the expiry of an entry
+    // or a lease.
     auto builds = [](const auto& index) { return index.second.state == IndexState::kBuilding; };
-    auto expires = [](Transaction::Value value) {
-      return value != nullptr && (value->expires_at() != 0 || value->leased());
+    auto expires = [this](Transaction::Value value) {
+      return value != nullptr &&
+             (value->leased() || (checks_entries() && value->expires_at() != 0));
     };
     if (std::ranges::any_of(indexes, builds) ||
         (!indexes.empty() && std::ranges::any_of(*values, expires)))

@@ -1,8 +1,10 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "server/recipes/collection/index_entries.h"
 #include "server/recipes/collection/operations.h"
@@ -22,12 +24,19 @@ class RecordWrite {
 
   const std::string& key() const { return key_; }
 
-  absl::Status Check() const {
+  absl::Status Check(uint32_t cluster_version) const {
     if (!Request::Action_IsValid(request_.action()))
       return LimitError("action", Request::Action_MAX, static_cast<uint32_t>(request_.action()),
                         "");
-    if (request_.ttl_ms() != 0)
-      return absl::UnimplementedError("ttl_ms: the records of a collection cannot have a TTL");
+    if (request_.ttl_ms() > kTtlMillisMax)
+      return LimitError("ttl_ms", kTtlMillisMax, request_.ttl_ms(), "ms");
+    if (request_.ttl_ms() != 0 && !given_)
+      return absl::InvalidArgumentError("ttl_ms: a delete cannot have a TTL");
+    if (request_.ttl_ms() != 0 && cluster_version < kServedRecipesClusterVersion) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the TTL of a record needs cluster version ", kServedRecipesClusterVersion,
+                       ", but the cluster has version ", cluster_version, ": upgrade all stores"));
+    }
     return given_ ? given_->status() : collections::CheckId(request_.id());
   }
 
@@ -134,7 +143,9 @@ class RecordWrite {
     if (!after) {
       t.Delete(key_);
     } else {
-      t.Put(key_, patch ? response().json() : request_.json())->set_keep_lifetime(patch);
+      v1::BatchOperation::Put* put = t.Put(key_, patch ? response().json() : request_.json());
+      put->set_ttl_ms(request_.ttl_ms());
+      put->set_keep_lifetime(patch && request_.ttl_ms() == 0);
     }
     return status;
   }
@@ -151,7 +162,8 @@ class RecordWrite {
 
 void WriteRecord(Runner* runner, const CollectionPtr& collection, const CallPtr& call) {
   auto write = std::make_shared<RecordWrite>(collection, call.get());
-  if (absl::Status valid = write->Check(); !valid.ok()) return call->Respond(valid);
+  if (absl::Status valid = write->Check(runner->context().cluster_version); !valid.ok())
+    return call->Respond(valid);
   auto body = [write](Transaction& t) { return write->Run(t); };
   if (const v1::WriteRecordRequest& request = call->request().write_record(); request.has_plan()) {
     return runner->Plan(call, request.plan(), body, [](ResponseItem& response) {

@@ -69,6 +69,25 @@ TEST_F(ExpirerTest, AKeyThatIsRenewedWhenItIsDueStays) {
   EXPECT_EQ(Get("k"), "x") << "it has no end any more";
 }
 
+TEST_F(ExpirerTest, ARecordIsListedUntilItIsDeleted) {
+  replica_.Apply(Put("users/.collection", "{}"));
+  for (const char* key : {"users/r/ann", "users/x", "plain/r/ann"})
+    replica_.Apply(PutFor(key, "v", 1'000, 0));
+  Command expire = ExpireAt(2'000);
+  expire.lists_records = true;
+  for (uint64_t deleted : {2u, 0u}) {
+    const CommandResult result = replica_.Apply(expire);
+    EXPECT_EQ(result.deleted, deleted);
+    ASSERT_EQ(result.due_records.size(), 1u);
+    EXPECT_EQ(result.due_records[0].key, "users/r/ann");
+    EXPECT_EQ(Get("users/r/ann"), "v");
+    EXPECT_EQ(NextDue(), 1'000u);
+  }
+  replica_.Apply(Put("users/r/ann", "renewed"));
+  EXPECT_TRUE(replica_.Apply(expire).due_records.empty());
+  EXPECT_EQ(NextDue(), std::nullopt);
+}
+
 TEST_F(ExpirerTest, AppendAndIncrementKeepTheEnd) {
   replica_.Apply(PutFor("n", "1", 1'000, 0));
   Command increment;
