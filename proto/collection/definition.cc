@@ -30,7 +30,8 @@ std::optional<Index> DecodeIndex(const JsonValue& json) {
   const JsonValue& unique = MemberOrNull(json, "unique");
   const JsonValue& state = MemberOrNull(json, "state");
   if (!fields.is_array() || !unique.is_boolean() || !state.is_string()) return std::nullopt;
-  Index index{.unique = unique.text == "true"};
+  Index index{.unique = unique.text == "true",
+              .tracked = MemberOrNull(json, "tracked").text == "true"};
   for (const JsonValue* field : fields.Children()) {
     if (!field->is_string()) return std::nullopt;
     index.fields.push_back(Unquote(field->text));
@@ -100,7 +101,8 @@ std::string EncodeDefinition(const Indexes& indexes) {
     const auto& [name, index] = named;
     absl::StrAppend(text, Quote(name), R"(:{"fields":[)",
                     absl::StrJoin(index.fields, ",", add_field), R"(],"state":")",
-                    StateName(index.state), R"(","unique":)", index.unique ? "true}" : "false}");
+                    StateName(index.state), index.tracked ? R"(","tracked":true)" : "\"",
+                    R"(,"unique":)", index.unique ? "true}" : "false}");
   };
   return absl::StrCat(R"({"format":)", kFormat, R"(,"indexes":{)",
                       absl::StrJoin(indexes, ",", add_index), "}}");

@@ -20,6 +20,9 @@ struct Index {
   std::vector<std::string> fields;
   bool unique = false;
   IndexState state = IndexState::kBuilding;
+  // It was created or repaired at cluster version 23 or later, so it lacks an entry only while it
+  // is being built or the collection has the repair mark. Released clients drop this member.
+  bool tracked = false;
 };
 
 using Indexes = std::map<std::string, Index, std::less<>>;

@@ -94,6 +94,7 @@ class IndexChange : public std::enable_shared_from_this<IndexChange> {
       return CheckPermission();
     }
     indexes[name_] = wanted_;
+    indexes[name_].tracked = MarksBypasses(runner_.context());
     absl::Status status = Begin(t, indexes, kBuilding);
     if (status.ok() && *definition == nullptr) status = CheckNoEntries(t, keys());
     if (!status.ok() || indexes.size() <= collections::kIndexesMax) return status;

@@ -43,6 +43,10 @@ absl::StatusOr<bool> Collection::Prefetch(Transaction& t, std::vector<std::strin
   return values->back() != nullptr;
 }
 
+bool MarksBypasses(const Context& context) {
+  return context.cluster_version >= kServedRecipesClusterVersion;
+}
+
 size_t StepKeysMax(const Context& context) {
   // With entries of the largest size, this many keys still fit one request twice.
   constexpr size_t kLargeStepKeys = 2'000;

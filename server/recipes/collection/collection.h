@@ -43,6 +43,8 @@ class Collection {
 
 using CollectionPtr = std::shared_ptr<Collection>;
 
+// Whether all stores set the repair mark for a write that bypasses the indexes.
+bool MarksBypasses(const Context& context);
 // The most keys that one step of a build, a repair or a clearing may validate or write.
 size_t StepKeysMax(const Context& context);
 // The number of records for a step that uses all indexes. It shrinks with each failed try.

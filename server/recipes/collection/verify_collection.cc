@@ -1,6 +1,7 @@
 // Compares the entries with the records, and then the records with the entries. Each call reads one
 // page at one timestamp, so concurrent writes cause no false findings.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/collection/entry_tuple.h"
@@ -18,19 +19,21 @@ struct VerifyState {
   std::string Encode() const {
     std::string bytes;
     Writer writer(&bytes);
-    for (uint64_t number : {mark_version, records, missing, stale, invalid}) writer.Varint(number);
+    for (uint64_t number : {mark_version, tracks, records, missing, stale, invalid})
+      writer.Varint(number);
     return bytes + next;
   }
 
   void Decode(std::string_view bytes) {
     Reader reader(bytes);
-    for (uint64_t* number : {&mark_version, &records, &missing, &stale, &invalid})
+    for (uint64_t* number : {&mark_version, &tracks, &records, &missing, &stale, &invalid})
       *number = reader.Varint();
     next = reader.rest();
   }
 
   // The version of the repair mark that this repair may delete at its end; 0: none.
   uint64_t mark_version = 0;
+  uint64_t tracks = 0;  // 1: at its end, this repair may declare the indexes tracked
   uint64_t records = 0;
   uint64_t missing = 0;
   uint64_t stale = 0;
@@ -82,8 +85,10 @@ class Verification : public std::enable_shared_from_this<Verification> {
     auto definition = collection_->ReadExistingDefinition(t);
     auto mark = definition.ok() ? t.Get(keys().repair_mark()) : definition.status();
     if (!mark.ok()) return mark.status();
-    if (request_.repair() && request_.page_token().empty() && *mark != nullptr)
-      state_.mark_version = (*mark)->version();
+    if (request_.repair() && request_.page_token().empty()) {
+      state_.mark_version = *mark != nullptr ? (*mark)->version() : 0;
+      state_.tracks = MarksBypasses(runner_.context()) ? 1 : 0;
+    }
     const size_t limit =
         StepRecords(runner_.context(), t, std::max<size_t>((*definition)->size(), 1));
     auto scan =
@@ -116,8 +121,25 @@ class Verification : public std::enable_shared_from_this<Verification> {
 
   // Queries still miss a record that cannot be indexed.
   void Finish() {
-    const bool clears = state_.next.empty() && state_.mark_version != 0 && state_.invalid == 0;
-    clears ? Run(&Verification::ClearMark, &Verification::Respond) : Respond();
+    const bool concludes = state_.next.empty() && state_.invalid == 0 &&
+                           (state_.mark_version != 0 || state_.tracks != 0);
+    concludes ? Run(&Verification::Conclude, &Verification::Respond) : Respond();
+  }
+
+  absl::Status Conclude(Transaction& t) {
+    const absl::Status tracked = state_.tracks != 0 ? TrackIndexes(t) : absl::OkStatus();
+    return tracked.ok() && state_.mark_version != 0 ? ClearMark(t) : tracked;
+  }
+
+  // An index that this repair has not checked was created after the repair began.
+  absl::Status TrackIndexes(Transaction& t) {
+    auto definition = collection_->ReadExistingDefinition(t);
+    if (!definition.ok()) return definition.status();
+    Indexes indexes = **definition;
+    bool changed = false;
+    for (auto& [name, index] : indexes) changed = !std::exchange(index.tracked, true) || changed;
+    if (changed) t.Put(keys().definition(), EncodeDefinition(indexes));
+    return absl::OkStatus();
   }
 
   absl::Status ClearMark(Transaction& t) {
@@ -156,7 +178,7 @@ class Verification : public std::enable_shared_from_this<Verification> {
     };
     if (std::ranges::any_of(indexes, builds) ||
         (!indexes.empty() && std::ranges::any_of(*values, expires)))
-      state_.mark_version = 0;
+      state_.mark_version = state_.tracks = 0;
     return checks_entries() ? CheckEntries(t, indexes, page, *values, all)
                             : CheckRecords(t, indexes, page, *values);
   }

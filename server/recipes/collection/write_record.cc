@@ -14,8 +14,9 @@ namespace {
 
 class RecordWrite {
  public:
-  RecordWrite(CollectionPtr collection, Call* call)
-      : collection_(std::move(collection)),
+  RecordWrite(const Context* context, CollectionPtr collection, Call* call)
+      : context_(*context),
+        collection_(std::move(collection)),
         call_(*call),
         request_(call->request().write_record()),
         key_(keys().Record(request_.id())) {
@@ -24,7 +25,7 @@ class RecordWrite {
 
   const std::string& key() const { return key_; }
 
-  absl::Status Check(uint32_t cluster_version) const {
+  absl::Status Check() const {
     if (!Request::Action_IsValid(request_.action()))
       return LimitError("action", Request::Action_MAX, static_cast<uint32_t>(request_.action()),
                         "");
@@ -32,10 +33,10 @@ class RecordWrite {
       return LimitError("ttl_ms", kTtlMillisMax, request_.ttl_ms(), "ms");
     if (request_.ttl_ms() != 0 && !given_)
       return absl::InvalidArgumentError("ttl_ms: a delete cannot have a TTL");
-    if (request_.ttl_ms() != 0 && cluster_version < kServedRecipesClusterVersion) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the TTL of a record needs cluster version ", kServedRecipesClusterVersion,
-                       ", but the cluster has version ", cluster_version, ": upgrade all stores"));
+    if (request_.ttl_ms() != 0 && context_.cluster_version < kServedRecipesClusterVersion) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the TTL of a record needs cluster version ", kServedRecipesClusterVersion,
+          ", but the cluster has version ", context_.cluster_version, ": upgrade all stores"));
     }
     return given_ ? given_->status() : collections::CheckId(request_.id());
   }
@@ -110,7 +111,8 @@ class RecordWrite {
       const collections::Index& index =
           indexes[declared.name()] = {{declared.fields().begin(), declared.fields().end()},
                                       declared.unique(),
-                                      empty ? kReady : kBuilding};
+                                      empty ? kReady : kBuilding,
+                                      MarksBypasses(context_)};
       if (absl::Status valid = CheckIndex(declared.name(), index); !valid.ok()) return valid;
       if (indexes.size() > collections::kIndexesMax)
         return LimitError(keys().Describe(), collections::kIndexesMax, indexes.size(), "indexes");
@@ -150,6 +152,7 @@ class RecordWrite {
     return status;
   }
 
+  const Context& context_;
   const CollectionPtr collection_;
   Call& call_;
   const Request& request_;
@@ -161,9 +164,8 @@ class RecordWrite {
 }  // namespace
 
 void WriteRecord(Runner* runner, const CollectionPtr& collection, const CallPtr& call) {
-  auto write = std::make_shared<RecordWrite>(collection, call.get());
-  if (absl::Status valid = write->Check(runner->context().cluster_version); !valid.ok())
-    return call->Respond(valid);
+  auto write = std::make_shared<RecordWrite>(&runner->context(), collection, call.get());
+  if (absl::Status valid = write->Check(); !valid.ok()) return call->Respond(valid);
   auto body = [write](Transaction& t) { return write->Run(t); };
   if (const v1::WriteRecordRequest& request = call->request().write_record(); request.has_plan()) {
     return runner->Plan(call, request.plan(), body, [](ResponseItem& response) {
