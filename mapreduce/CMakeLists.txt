@@ -47,7 +47,7 @@ kvd_folder(coordinator DEPS kvd_mapreduce_coordinator_shares PRIVATE_DEPS kvd_ma
 kvd_folder(sql/parser DEPS absl::statusor PRIVATE_DEPS kvd_proto_foundation_encoding ${KVD_PG_QUERY} ${KVD_SIMDJSON})
 
 # The operators of a compiled query, and their encoding.
-kvd_folder(sql/program DEPS kvd_mapreduce_sql_expression kvd_proto_foundation_encoding absl::statusor)
+kvd_folder(sql/program DEPS kvd_mapreduce_sql_expression kvd_proto_types absl::statusor)
 
 # The relational operators of a query before it is planned.
 kvd_folder(sql/logical DEPS kvd_mapreduce_sql_program kvd_proto_types)
@@ -56,10 +56,12 @@ kvd_folder(sql/logical DEPS kvd_mapreduce_sql_program kvd_proto_types)
 kvd_folder(sql/binder DEPS kvd_mapreduce_sql_logical kvd_mapreduce_sql_parser kvd_mapreduce_coordinator_state)
 
 # Orders joins, and divides a query into stages.
-kvd_folder(sql/planner DEPS kvd_mapreduce_sql_logical kvd_mapreduce_coordinator_state)
+kvd_folder(sql/planner DEPS kvd_mapreduce_sql_logical kvd_mapreduce_coordinator_state kvd_proto_collection)
 
 # From the text of a statement to the stages of a job.
-kvd_folder(sql DEPS kvd_mapreduce_coordinator_state PRIVATE_DEPS kvd_mapreduce_sql_binder kvd_mapreduce_sql_planner)
+kvd_folder(sql
+  DEPS kvd_mapreduce_coordinator_state kvd_proto_collection
+  PRIVATE_DEPS kvd_mapreduce_sql_binder kvd_mapreduce_sql_planner)
 
 # The interface between the operators of a task.
 kvd_folder(sql/executor/base DEPS kvd_mapreduce_dataflow kvd_mapreduce_sql_program)
@@ -119,6 +121,6 @@ kvd_folder(runner/resources
 # Runs the attempts that the coordinator assigns to a store.
 kvd_folder(runner
   DEPS kvd_mapreduce_dataflow kvd_mapreduce_runner_resources kvd_mapreduce_worker_host
-  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_sql_executor kvd_mapreduce_tables absl::flat_hash_set)
+  PRIVATE_DEPS kvd_mapreduce_functions kvd_mapreduce_sql_executor kvd_mapreduce_tables kvd_proto_collection absl::flat_hash_set)
 
 add_subdirectory(worker)

@@ -145,7 +145,8 @@ kvd_folder(controller/cluster
 # Connects the job coordinator to the cluster's groups.
 kvd_folder(controller/jobs
   DEPS kvd_server_cluster_jobs kvd_server_controller_role
-  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables)
+  PRIVATE_DEPS kvd_mapreduce_dataflow kvd_mapreduce_messages kvd_mapreduce_query kvd_mapreduce_tables
+               kvd_server_request_protocol)
 
 # Users, pins, the history and background work.
 kvd_folder(controller/records

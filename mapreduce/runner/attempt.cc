@@ -122,7 +122,16 @@ absl::Status AttemptRunner::TakeRows(std::span<const Record> batch,
 }
 
 absl::Status AttemptRunner::ReadSlice(const ClusterData::RowSink& sink) {
-  KeyRange left = assignment_.slice.range;
+  auto read = [this](const KeyRange& left, const ClusterData::RowSink& take) {
+    return shop_.data->ReadCounting(left, assignment_.at, cancellation_->flag(), take,
+                                    &rows_temporary_);
+  };
+  return ReadResuming(assignment_.slice.range, read,
+                      [&](std::span<const Record> batch) { return TakeRows(batch, sink); });
+}
+
+absl::Status AttemptRunner::ReadResuming(KeyRange left, const RangeReader& read,
+                                         const ClusterData::RowSink& sink) {
   steady_clock::time_point give_up = steady_clock::now() + kReadPatience;
   while (true) {
     absl::Status taken;
@@ -130,12 +139,11 @@ absl::Status AttemptRunner::ReadSlice(const ClusterData::RowSink& sink) {
       if (batch.empty()) return taken;
       // After an error, reading goes on behind this row.
       left.start.assign(batch.back().key).push_back('\0');
-      taken = TakeRows(batch, sink);
+      taken = sink(batch);
       give_up = steady_clock::now() + kReadPatience;
       return taken;
     };
-    absl::Status status = shop_.data->ReadCounting(left, assignment_.at, cancellation_->flag(),
-                                                   take, &rows_temporary_);
+    absl::Status status = read(left, take);
     if (!taken.ok()) return taken;
     if (status.ok()) return status;
     if (cancellation_->IsSet()) return absl::CancelledError("the attempt was cancelled");

@@ -59,9 +59,15 @@ class AttemptRunner {
   absl::Status RunQueryTask(AttemptResult* result);  // attempt_query.cc
   TaskOutput MakeOutput(bool sync) const;
 
-  // The rows of the slice but those to be skipped; goes on where it was when the cluster could not
-  // answer for a while.
+  // Reads the rows of the slice, except those to be skipped.
   absl::Status ReadSlice(const ClusterData::RowSink& sink);
+  // See sql::TaskOptions::look_up. In attempt_query.cc.
+  absl::Status ReadByIndex(const std::string& collection, const std::vector<KeyRange>& entries,
+                           const ClusterData::RowSink& sink);
+  using RangeReader = std::function<absl::Status(const KeyRange&, const ClusterData::RowSink&)>;
+  // While the cluster is unavailable, repeats `read` for the keys after the last row.
+  absl::Status ReadResuming(KeyRange left, const RangeReader& read,
+                            const ClusterData::RowSink& sink);
   absl::Status TakeRows(std::span<const mapreduce::Record> batch, const ClusterData::RowSink& sink);
   using Sources = std::vector<std::unique_ptr<mapreduce::BlockSource>>;
   absl::StatusOr<Sources> OpenSources(const std::vector<Source>& all, uint32_t partition);

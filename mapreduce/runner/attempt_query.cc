@@ -6,6 +6,7 @@
 #include "mapreduce/coordinator/state/stages.h"
 #include "mapreduce/runner/attempt.h"
 #include "mapreduce/sql/executor/task.h"
+#include "proto/collection/keys.h"
 
 namespace kvd::jobs {
 namespace {
@@ -24,6 +25,40 @@ bool ListsStage(const std::vector<uint32_t>& stages, uint32_t stage) {
 
 }  // namespace
 
+absl::Status AttemptRunner::ReadByIndex(const std::string& collection,
+                                        const std::vector<KeyRange>& entries,
+                                        const ClusterData::RowSink& sink) {
+  using Rows = std::span<const mapreduce::Record>;
+  const collections::Keys keys(collection);
+  const KeyRange& slice = assignment_.slice.range;
+  std::vector<std::string> records;
+  auto read_entries = [this](const KeyRange& left, const ClusterData::RowSink& take) {
+    return shop_.data->Read(left, assignment_.at, cancellation_->flag(), take);
+  };
+  auto collect = [&](Rows batch) {
+    for (const mapreduce::Record& entry : batch) {
+      std::string key = keys.Record(collections::IdInEntry(entry.value));
+      if (slice.Contains(key)) records.push_back(std::move(key));
+    }
+    return AddProgress(0);
+  };
+  for (const KeyRange& range : entries) {
+    // The user's permissions were checked only for the job's inputs.
+    if (std::ranges::none_of(assignment_.spec->inputs,
+                             [&range](const KeyRange& input) { return input.Contains(range); }))
+      return absl::InvalidArgumentError("the index entries are not among the job's inputs");
+    if (absl::Status read = ReadResuming(range, read_entries, collect); !read.ok()) return read;
+  }
+  // The rows have the order of a scan. A record whose predecessor has expired may have two entries.
+  std::ranges::sort(records);
+  records.erase(std::unique(records.begin(), records.end()), records.end());
+  auto read_records = [&](const KeyRange& left, const ClusterData::RowSink& take) {
+    return shop_.data->ReadKeys({std::ranges::lower_bound(records, left.start), records.end()},
+                                assignment_.at, cancellation_->flag(), take);
+  };
+  return ReadResuming(slice, read_records, [&](Rows batch) { return TakeRows(batch, sink); });
+}
+
 absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
   const Graph& graph = assignment_.spec->graph;
   const TaskId& task = assignment_.id.task;
@@ -38,6 +73,7 @@ absl::Status AttemptRunner::RunQueryTask(AttemptResult* result) {
     // The slice of a reduce task is the whole key space, which the user may have no permission for.
     return stage.scan ? ReadSlice(sink) : absl::InvalidArgumentError("the stage does not scan");
   };
+  options.look_up = std::bind_front(&AttemptRunner::ReadByIndex, this);
   options.open = [&](uint32_t source) -> absl::StatusOr<Sources> {
     bool broadcast = ListsStage(stage.broadcasts, source);
     if (!broadcast && !ListsStage(stage.inputs, source))

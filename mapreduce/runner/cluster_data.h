@@ -38,6 +38,15 @@ class ClusterData {
     return Read(range, at, cancelled, sink);
   }
 
+  // As Read, for the rows with these keys, which ascend.
+  virtual absl::Status ReadKeys(std::span<const std::string> keys, Timestamp at,
+                                const std::atomic<bool>& cancelled, const RowSink& sink) {
+    absl::Status status;
+    for (size_t i = 0; i < keys.size() && status.ok(); ++i)
+      status = Read({keys[i], keys[i] + '\0'}, at, cancelled, sink);
+    return status;
+  }
+
   // What ThreadRunner::ReadPart gives on that store, with its status. NOT_FOUND: the file is not
   // there; DATA_LOSS: it is damaged. With any other error the store could not be reached: it is
   // asked again, and after some seconds given up.

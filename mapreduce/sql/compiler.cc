@@ -61,13 +61,15 @@ class PlannableQuery final : public BoundQuery {
         options_(options),
         extended_(extended) {}
 
-  // Plans without sizes, which the ranges do not depend on.
-  absl::Status FindScans() {
+  // Plans without sizes, which the ranges and the filters do not depend on.
+  absl::Status FindScans(bool may_use_indexes) {
     auto stages = PlanStages(logical_, [](Stream*) {}, {});
     if (!stages.ok()) return stages.status();
     for (const Stream& stage : *stages) {
       if (!stage.shape.scan) continue;
       if (IndexOf(*stage.shape.scan) == scans_.size()) scans_.push_back(*stage.shape.scan);
+      if (may_use_indexes && !stage.field_values.empty() && FilterOf(stage) == filters_.size())
+        filters_.push_back({IndexOf(*stage.shape.scan), stage.collection, stage.field_values});
       aggregates_ = aggregates_ && (std::holds_alternative<AggregateSink>(stage.code.sink) ||
                                     std::holds_alternative<SeededAggregateSink>(stage.code.sink));
     }
@@ -75,14 +77,24 @@ class PlannableQuery final : public BoundQuery {
   }
 
   const std::vector<KeyRange>& scans() const override { return scans_; }
+  const std::vector<RecordFilter>& filters() const override { return filters_; }
   bool aggregates() const override { return aggregates_; }
 
   absl::StatusOr<CompiledQuery> Compile(const std::vector<ScanSize>& sizes,
+                                        const std::vector<IndexChoice>& indexes,
                                         uint64_t memory_bytes) const override {
+    const IndexChoice no_index;
+    auto choice_for = [&](const Stream& stream) -> const IndexChoice& {
+      const size_t filter = stream.shape.scan ? FilterOf(stream) : indexes.size();
+      return filter < indexes.size() ? indexes[filter] : no_index;
+    };
     auto size_scan = [&](Stream* stream) {
       const ScanSize& size = sizes.at(IndexOf(*stream->shape.scan));
+      const IndexChoice& choice = choice_for(*stream);
+      // An index does not change the size, so that the joins, and thus the order of rows, stay.
       stream->bytes = size.bytes;
-      stream->shape.tasks = size.splits;
+      stream->shape.tasks = choice.entries ? 1 : size.splits;
+      if (!choice.explanation.empty()) stream->lines.push_back(choice.explanation);
     };
     PlanOptions options = options_;
     ProgramSettings settings = settings_;
@@ -94,6 +106,10 @@ class PlannableQuery final : public BoundQuery {
     std::vector<StageProgram> code;
     for (Stream& stage : *stages) {
       if (stage.shape.scan) compiled.scans.push_back(IndexOf(*stage.shape.scan));
+      if (const auto& entries = choice_for(stage).entries) {
+        stage.code.source =
+            IndexSource{std::get<ScanSource>(stage.code.source), stage.collection, *entries};
+      }
       graph.stages.push_back(stage.shape);
       code.push_back(std::move(stage.code));
     }
@@ -112,11 +128,18 @@ class PlannableQuery final : public BoundQuery {
     return static_cast<uint32_t>(std::find(scans_.begin(), scans_.end(), range) - scans_.begin());
   }
 
+  // The index in filters_ for a stream that scans, or else their number.
+  size_t FilterOf(const Stream& stream) const {
+    const RecordFilter filter{IndexOf(*stream.shape.scan), stream.collection, stream.field_values};
+    return static_cast<size_t>(std::ranges::find(filters_, filter) - filters_.begin());
+  }
+
   const LogicalQuery logical_;
   const ProgramSettings settings_;
   const PlanOptions options_;
   const bool extended_;  // see EncodeProgram
   std::vector<KeyRange> scans_;
+  std::vector<RecordFilter> filters_;
   bool aggregates_ = true;
 };
 
@@ -174,7 +197,10 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
                                                    .may_rescan = !environment.skips_records,
                                                    .sorts_in_parallel = extended && !parts.view},
                                        extended);
-  if (absl::Status planned = bound->FindScans(); !planned.ok()) return planned;
+  // A view reads the splits that have changed, and bad records are counted in the whole table.
+  const bool may_use_indexes = environment.cluster_version >= kServedRecipesClusterVersion &&
+                               !parts.view && !environment.skips_records;
+  if (absl::Status planned = bound->FindScans(may_use_indexes); !planned.ok()) return planned;
   return bound;
 }
 

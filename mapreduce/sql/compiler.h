@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "mapreduce/coordinator/state/graph.h"
+#include "proto/collection/entry_ranges.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/table_descriptor.h"
 
@@ -48,9 +50,25 @@ struct ScanSize {
   uint32_t splits = 1;
 };
 
+// A scan of a collection whose conditions an index might serve.
+struct RecordFilter {
+  uint32_t scan = 0;       // its index in BoundQuery::scans()
+  std::string collection;  // the prefix
+  collections::FieldValues values;
+
+  bool operator==(const RecordFilter&) const = default;
+};
+
+struct IndexChoice {
+  // They name all records that have the filter's values. Nothing: the records are scanned.
+  std::optional<std::vector<KeyRange>> entries;
+  std::string explanation;  // a line of EXPLAIN; may be empty
+};
+
 struct CompiledQuery {
   jobs::Graph graph;
-  // For each stage that scans, in their order: its index in BoundQuery::scans().
+  // For each stage that scans, in their order: its index in BoundQuery::scans(). A stage that uses
+  // an index has one task for all splits.
   std::vector<uint32_t> scans;
   std::vector<std::string> explanation;  // the lines of EXPLAIN
 };
@@ -64,10 +82,14 @@ class BoundQuery {
 
   // The distinct ranges that it reads. None is empty; they may overlap, and there may be none.
   virtual const std::vector<KeyRange>& scans() const = 0;
+  // They are distinct. There are none if the query must read every record.
+  virtual const std::vector<RecordFilter>& filters() const = 0;
   // Whether a scan is only aggregated, so that fewer and larger splits shuffle less.
   virtual bool aggregates() const = 0;
-  // `sizes`: one for each of scans(). `memory_bytes`: the limit of a task.
+  // `sizes`: one for each of scans(). `indexes`: one for each of filters(), or none.
+  // `memory_bytes`: the limit of a task.
   virtual absl::StatusOr<CompiledQuery> Compile(const std::vector<ScanSize>& sizes,
+                                                const std::vector<IndexChoice>& indexes,
                                                 uint64_t memory_bytes) const = 0;
 };
 

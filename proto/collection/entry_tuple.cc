@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <charconv>
+#include <cmath>
 #include <cstdint>
 #include <cstdlib>
 
@@ -24,7 +25,8 @@ constexpr char kFalseCode = 0x26;
 constexpr char kTrueCode = 0x27;
 
 constexpr uint64_t kSignBit = uint64_t{1} << 63;
-// An integer of 64 bits differs from its nearest double by at most 1,024.
+// The largest difference between an integer of 64 bits and its nearest double.
+constexpr int kRemainderMax = 1'024;
 constexpr int kRemainderBytesMax = 2;
 
 void PackNumber(double nearest, int remainder, std::string* tuple) {
@@ -108,6 +110,15 @@ void PackScalar(const JsonValue& value, std::string* tuple) {
 KeyRange RangeOfType(std::string_view packed) {
   if (packed[0] == kFalseCode || packed[0] == kTrueCode) return {{kFalseCode}, {kTrueCode + 1}};
   return {{packed[0]}, {static_cast<char>(packed[0] + 1)}};
+}
+
+KeyRange RangeOfNearest(double nearest) {
+  const int remainder = std::abs(nearest) < 0x1p53 ? 0 : kRemainderMax;
+  KeyRange range;
+  PackNumber(nearest, -remainder, &range.start);
+  PackNumber(nearest, remainder, &range.end);
+  range.end.push_back('\xff');
+  return range;
 }
 
 std::optional<std::string> UnpackString(std::string_view tuple) {

@@ -18,6 +18,8 @@ void PackString(std::string_view text, std::string* tuple);
 void PackScalar(const JsonValue& value, std::string* tuple);
 // The range of all packed values that have the same JSON type as this one.
 KeyRange RangeOfType(std::string_view packed);
+// The range of all packed numbers whose nearest double is this one.
+KeyRange RangeOfNearest(double nearest);
 
 // The string, if the tuple has no other element.
 std::optional<std::string> UnpackString(std::string_view tuple);

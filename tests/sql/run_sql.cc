@@ -83,7 +83,7 @@ class LocalDatabase {
                        request.value("splits", 1U)});
     }
     memory_bytes_ = request.value("memory_bytes", uint64_t{64} << 20);
-    auto compiled = (*bound)->Compile(sizes, memory_bytes_);
+    auto compiled = (*bound)->Compile(sizes, {}, memory_bytes_);
     if (!compiled.ok()) return compiled.status();
     if (!statement->explain) return Run(compiled->graph);
     Json response = {{"columns", {"QUERY PLAN"}}, {"types", {"text"}}};

@@ -249,4 +249,11 @@ absl::Status RunSource(const ScanSource& source, TaskContext& task, Consumer* ne
   return status.ok() ? scanner.Finish() : status;
 }
 
+absl::Status RunSource(const IndexSource& source, TaskContext& task, Consumer* next) {
+  RecordScanner scanner(source.records, task, next);
+  absl::Status status = task.options.look_up(source.collection, source.entries,
+                                             std::bind_front(&RecordScanner::Add, &scanner));
+  return status.ok() ? scanner.Finish() : status;
+}
+
 }  // namespace kvd::sql

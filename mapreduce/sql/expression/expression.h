@@ -18,6 +18,10 @@ using Expressions = std::vector<ExpressionPtr>;
 inline constexpr uint32_t kLess = 1;
 inline constexpr uint32_t kEqual = 2;
 inline constexpr uint32_t kGreater = 4;
+// The outcomes of the same comparison with its operands exchanged.
+constexpr uint32_t Mirrored(uint32_t outcomes) {
+  return (outcomes & kEqual) | (outcomes & kLess) << 2 | (outcomes & kGreater) >> 2;
+}
 
 struct Expression {
   // The numbers are part of a compiled query.

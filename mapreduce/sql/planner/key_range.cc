@@ -35,11 +35,8 @@ KeyRange RangeOfCondition(const KeyTest& is_key, const Expression& condition) {
   const Expressions& of = condition.arguments;
   if (of.size() < 2) return {};
   bool compares = condition.kind == Expression::Kind::kCompare;
-  if (compares && IsBound(*of[0]) && is_key(*of[1])) {
-    uint32_t outcomes = condition.number;
-    uint32_t mirrored = (outcomes & kEqual) | (outcomes & kLess) << 2 | (outcomes & kGreater) >> 2;
-    return RangeOfComparison(mirrored, of[0]->bytes);
-  }
+  if (compares && IsBound(*of[0]) && is_key(*of[1]))
+    return RangeOfComparison(Mirrored(condition.number), of[0]->bytes);
   if (!is_key(*of[0]) ||
       !std::all_of(of.begin() + 1, of.end(), [](const auto& item) { return IsBound(*item); }))
     return {};

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "mapreduce/sql/planner/field_values.h"
 #include "mapreduce/sql/planner/join_graph.h"
 #include "mapreduce/sql/planner/key_range.h"
 
@@ -79,10 +80,28 @@ class Planner {
     return Filtered(builder_.Constants(rows), filters);
   }
 
-  Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed,
-              const KeyRange& within = {}) {
-    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters).Intersection(within),
+  Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed) {
+    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters), AlsoReadBy(needed, filters),
+                                  query_.starred);
+    if (stream.shape.scan) size_scan_(&stream);
+    return Filtered(std::move(stream), filters);
+  }
+
+  // The scan below a collection's computed columns, to which the caller applies `later`.
+  Stream PlanRecords(const Computation& computation, const Expressions& filters,
+                     const Expressions& later, const ColumnSet& needed) {
+    const auto& scan = std::get<TableScan>(computation.input->op);
+    const KeyRange ids = RangeOfSuffixes(scan, *computation.key_suffix, later);
+    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters).Intersection(ids),
                                   AlsoReadBy(needed, filters), query_.starred);
+    Expressions all = filters;
+    for (ExpressionPtr filter : later) {
+      for (const auto& [column, expression] : computation.columns)
+        filter = ReplaceColumns(filter, {column}, {expression});
+      all.push_back(std::move(filter));
+    }
+    stream.collection = scan.prefix.substr(0, scan.prefix.size() - std::string_view("r/").size());
+    stream.field_values = ValuesOfFields(scan, all);
     if (stream.shape.scan) size_scan_(&stream);
     return Filtered(std::move(stream), filters);
   }
@@ -98,11 +117,10 @@ class Planner {
     for (const auto& [column, expression] : computation.columns) {
       if (above.contains(column)) AddColumns(*expression, &read);
     }
-    const auto* scan = std::get_if<TableScan>(&computation.input->op);
-    Stream stream =
-        scan != nullptr && computation.key_suffix
-            ? Plan(*scan, below, read, RangeOfSuffixes(*scan, *computation.key_suffix, filters))
-            : Plan(computation.input, std::move(below), read);
+    const bool is_collection =
+        computation.key_suffix && std::holds_alternative<TableScan>(computation.input->op);
+    Stream stream = is_collection ? PlanRecords(computation, below, filters, read)
+                                  : Plan(computation.input, std::move(below), read);
     builder_.Compute(&stream, computation, above);
     return Filtered(std::move(stream), filters);
   }

@@ -9,7 +9,7 @@
 
 namespace kvd::sql {
 
-// Sets `bytes` and `shape.tasks` of a stream that scans `shape.scan`.
+// Sets `bytes` and `shape.tasks` of a stream that scans `shape.scan`. It may add to `lines`.
 using SizeScan = std::function<void(Stream*)>;
 
 struct PlanOptions {

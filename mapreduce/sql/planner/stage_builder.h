@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "mapreduce/coordinator/state/graph.h"
 #include "mapreduce/sql/logical/relation.h"
+#include "proto/collection/entry_ranges.h"
 
 namespace kvd::sql {
 
@@ -24,6 +25,9 @@ struct Stream {
   std::vector<std::string> lines;
   std::vector<uint32_t> scanned = {};  // the column of each of a ScanSource's
   bool grouped = false;  // an aggregate or a WITH query may have made `bytes` far too large
+  // Of a scan of a collection: its prefix, and the values outside which the stage drops a record.
+  std::string collection = {};
+  collections::FieldValues field_values = {};
 };
 
 class StageBuilder {

@@ -38,6 +38,8 @@ auto Fields(WindowFunction& x) {
 }
 auto Fields(ValuesSource& x) { return std::tie(x.rows); }
 auto Fields(ScanSource& x) { return std::tie(x.columns, x.parts); }
+auto Fields(KeyRange& x) { return std::tie(x.start, x.end); }
+auto Fields(IndexSource& x) { return std::tie(x.records, x.collection, x.entries); }
 auto Fields(SortedSource& x) { return std::tie(x.stage, x.width, x.offset, x.limit); }
 auto Fields(JoinSource& x) { return std::tie(x.left_stage, x.join); }
 auto Fields(AggregateSource& x) { return std::tie(x.stage, x.aggregation); }

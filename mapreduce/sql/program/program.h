@@ -15,6 +15,7 @@
 
 #include "mapreduce/sql/expression/expression.h"
 #include "mapreduce/sql/values/order.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::sql {
 
@@ -155,6 +156,12 @@ struct ScanSource {
   std::vector<ScanPart> parts;  // in key order; at least one
   bool reports_fields = false;  // format 2: it counts the JSON fields that are not columns
 };
+// The records of the task's split that some index entries name. Requires cluster version 23.
+struct IndexSource {
+  ScanSource records;
+  std::string collection;
+  std::vector<KeyRange> entries;
+};
 // The rows of a ShuffleSink, in the order of their keys.
 struct SortedSource {
   uint32_t stage = 0;
@@ -277,8 +284,9 @@ struct RangeSink {
 };
 
 // The order of the alternatives is part of the encoding.
-using Source = std::variant<ValuesSource, ScanSource, SortedSource, JoinSource, AggregateSource,
-                            RowsSource, UnionSource, FullJoinSource, WindowSource, SplittersSource>;
+using Source =
+    std::variant<ValuesSource, ScanSource, SortedSource, JoinSource, AggregateSource, RowsSource,
+                 UnionSource, FullJoinSource, WindowSource, SplittersSource, IndexSource>;
 using Step =
     std::variant<FilterStep, ProjectStep, BroadcastJoinStep, UnnestStep, ExpandStep, SampleStep>;
 using Sink = std::variant<ResultSink, ShuffleSink, AggregateSink, SeededAggregateSink, SpreadSink,

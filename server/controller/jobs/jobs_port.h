@@ -113,6 +113,8 @@ class JobsPort : public jobs::Port {
   void CheckDroppable(const jobs::Destination& output, Done<jobs::Nothing> done);
   void BindQuery(const std::shared_ptr<Planning>& planning);
   void CutScans(const std::shared_ptr<Planning>& planning);
+  // Chooses an index for each remaining filter in turn, and then compiles the query.
+  void ChooseIndexes(const std::shared_ptr<Planning>& planning);
   // Calls `next` on the loop if `step` succeeds, and otherwise ends the planning.
   void Compile(const std::shared_ptr<Planning>& planning, std::function<absl::Status()> step,
                std::function<void()> next);

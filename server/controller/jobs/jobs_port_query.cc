@@ -6,6 +6,7 @@
 #include "mapreduce/tables/output_tables.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
+#include "server/controller/jobs/index_chooser.h"
 #include "server/controller/jobs/jobs_port.h"
 
 namespace kvd::node {
@@ -19,7 +20,14 @@ struct JobsPort::Planning {
 
   std::shared_ptr<const sql::BoundQuery> bound;
   std::vector<std::vector<jobs::Slice>> slices;  // for each of bound->scans()
+  std::vector<sql::IndexChoice> indexes;         // for each of bound->filters()
   sql::CompiledQuery compiled;
+
+  uint64_t BytesOf(size_t scan) const {
+    uint64_t bytes = 0;
+    for (const jobs::Slice& slice : slices.at(scan)) bytes += slice.bytes;
+    return bytes;
+  }
 
   absl::Status Bind() {
     auto result = jobs::BindQuery(spec, options);
@@ -30,11 +38,12 @@ struct JobsPort::Planning {
 
   absl::Status Compile() {
     std::vector<sql::ScanSize> sizes;
-    for (const std::vector<jobs::Slice>& scan : slices) {
-      sizes.push_back({0, static_cast<uint32_t>(scan.size())});
-      for (const jobs::Slice& slice : scan) sizes.back().bytes += slice.bytes;
-    }
-    auto result = bound->Compile(sizes, memory_bytes);
+    sizes.reserve(slices.size());
+    for (size_t scan = 0; scan < slices.size(); ++scan)
+      sizes.push_back({BytesOf(scan), static_cast<uint32_t>(slices[scan].size())});
+    auto result = bound->Compile(sizes, indexes, memory_bytes);
+    // The ranges of the entries may have made the program too large.
+    if (!result.ok() && !indexes.empty()) result = bound->Compile(sizes, {}, memory_bytes);
     if (!result.ok()) return result.status();
     compiled = *std::move(result);
     return absl::OkStatus();
@@ -42,8 +51,17 @@ struct JobsPort::Planning {
 
   jobs::QueryPlan Plan() const {
     jobs::QueryPlan plan{compiled.graph, {}};
-    for (uint32_t scan : compiled.scans)
-      plan.slices.insert(plan.slices.end(), slices.at(scan).begin(), slices.at(scan).end());
+    auto scan = compiled.scans.begin();
+    for (const jobs::Stage& stage : compiled.graph.stages) {
+      if (!stage.scan) continue;
+      const std::vector<jobs::Slice>& splits = slices.at(*scan);
+      if (stage.tasks == splits.size()) {
+        plan.slices.insert(plan.slices.end(), splits.begin(), splits.end());
+      } else {
+        plan.slices.push_back({*stage.scan, BytesOf(*scan)});
+      }
+      ++scan;
+    }
     return plan;
   }
 };
@@ -143,10 +161,7 @@ void JobsPort::BindQuery(const std::shared_ptr<Planning>& planning) {
 
 void JobsPort::CutScans(const std::shared_ptr<Planning>& planning) {
   auto compile = [this, planning](const absl::Status& cut) {
-    if (!cut.ok()) return planning->done(cut, *planning);
-    Compile(
-        planning, [planning] { return planning->Compile(); },
-        [planning] { planning->done(absl::OkStatus(), *planning); });
+    cut.ok() ? ChooseIndexes(planning) : planning->done(cut, *planning);
   };
   const std::vector<KeyRange>& scans = planning->bound->scans();
   planning->slices.resize(scans.size());
@@ -159,6 +174,23 @@ void JobsPort::CutScans(const std::shared_ptr<Planning>& planning) {
                 cuts.End(slices.status());
               });
   }
+}
+
+void JobsPort::ChooseIndexes(const std::shared_ptr<Planning>& planning) {
+  if (planning->indexes.size() == planning->bound->filters().size()) {
+    return Compile(
+        planning, [planning] { return planning->Compile(); },
+        [planning] { planning->done(absl::OkStatus(), *planning); });
+  }
+  auto execute = [this](RequestItem item, const std::function<void(ResponseItem)>& respond) {
+    execute_(std::move(item), Posted(loop_, respond));
+  };
+  const sql::RecordFilter& filter = planning->bound->filters()[planning->indexes.size()];
+  ChooseIndex(lifetime_.Bind(execute), filter, planning->BytesOf(filter.scan), planning->options.at,
+              lifetime_.Bind([this, planning](sql::IndexChoice choice) {
+                planning->indexes.push_back(std::move(choice));
+                ChooseIndexes(planning);
+              }));
 }
 
 void JobsPort::Compile(const std::shared_ptr<Planning>& planning,

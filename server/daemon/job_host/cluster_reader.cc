@@ -1,10 +1,13 @@
 #include "server/daemon/job_host/cluster_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/own_keys.h"
 #include "server/daemon/job_host/ask.h"
+#include "server/request/protocol/translate.h"
 #include "server/request/scan_reader.h"
 
 namespace kvd::jobs {
@@ -13,6 +16,7 @@ namespace {
 constexpr size_t kBatchBytes = 256 << 10;
 constexpr size_t kBatchRows = 16'384;
 constexpr uint32_t kScanPageBytes = 1 << 20;
+constexpr size_t kMultiGetKeys = 256;
 constexpr Duration kFetchTimeout = std::chrono::seconds(5);
 
 }  // namespace
@@ -181,6 +185,47 @@ absl::Status ClusterReader::ReadCounting(const KeyRange& range, Timestamp at,
                                      : ReadRemote(left, at, cancelled, &batch);
     if (!end.ok()) return end.status();
     left.start = *std::move(end);
+  }
+  return batch.Give();
+}
+
+absl::StatusOr<v1::MultiGetResponse> ClusterReader::MultiGet(std::span<const std::string> keys,
+                                                             Timestamp at,
+                                                             const std::atomic<bool>& cancelled) {
+  RequestItem item;
+  item.mutable_multi_get()->mutable_keys()->Add(keys.begin(), keys.end());
+  item.mutable_multi_get()->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  item.mutable_multi_get()->mutable_read()->set_timestamp(at.value());
+  return AskLoop<v1::MultiGetResponse>(
+      loop_, cancelled, [this, item = std::move(item)](const Answer<v1::MultiGetResponse>& answer) {
+        node_->dispatcher().Execute(item, [answer](ResponseItem response) {
+          if (absl::Status error = service::ErrorOf(response); !error.ok()) return answer(error);
+          answer(std::move(*response.mutable_multi_get()));
+        });
+      });
+}
+
+absl::Status ClusterReader::ReadKeys(std::span<const std::string> keys, Timestamp at,
+                                     const std::atomic<bool>& cancelled, const RowSink& sink) {
+  Batch batch(sink, nullptr);
+  for (size_t keys_max = kMultiGetKeys; !keys.empty();) {
+    const auto part = keys.first(std::min(keys.size(), keys_max));
+    const auto response = MultiGet(part, at, cancelled);
+    if (!response.ok() && IsRetryable(response.status()))
+      return absl::UnavailableError(response.status().message());
+    if (!response.ok() && part.size() == 1) return response.status();
+    if (!response.ok()) {
+      // The values may have exceeded the limit of a response.
+      keys_max = (part.size() + 7) / 8;
+      continue;
+    }
+    for (size_t i = 0; i < part.size(); ++i) {
+      const auto& item = response->items().at(static_cast<int>(i));
+      if (item.found() && !batch(part[i], item.version().value(), /*temporary=*/false))
+        return batch.status();
+    }
+    input_bytes_.scan += batch.TakeAddedBytes();
+    keys = keys.subspan(part.size());
   }
   return batch.Give();
 }

@@ -36,6 +36,8 @@ class ClusterReader : public ClusterData {
                     const RowSink& sink) override;
   absl::Status ReadCounting(const KeyRange& range, Timestamp at, const std::atomic<bool>& cancelled,
                             const RowSink& sink, uint64_t* temporary_rows) override;
+  absl::Status ReadKeys(std::span<const std::string> keys, Timestamp at,
+                        const std::atomic<bool>& cancelled, const RowSink& sink) override;
   // As of now, at most so many rows.
   absl::Status ReadFirst(const KeyRange& range, uint64_t rows, const std::atomic<bool>& cancelled,
                          const RowSink& sink);
@@ -55,6 +57,8 @@ class ClusterReader : public ClusterData {
                                         const std::atomic<bool>& cancelled, Batch* batch);
   absl::Status ReadPages(const v1::ScanRequest& request, const std::atomic<bool>& cancelled,
                          Batch* batch);
+  absl::StatusOr<v1::MultiGetResponse> MultiGet(std::span<const std::string> keys, Timestamp at,
+                                                const std::atomic<bool>& cancelled);
   LoopCall<InputPage> FetchPage(const KeyRange& range, Timestamp at);
 
   Loop* const loop_;

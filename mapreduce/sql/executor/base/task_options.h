@@ -5,11 +5,13 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "mapreduce/dataflow/files/block_source.h"
 #include "mapreduce/dataflow/map_output.h"
+#include "proto/types/key_range.h"
 
 namespace kvd::sql {
 
@@ -21,6 +23,10 @@ struct TaskOptions {
   uint32_t task = 0;  // from 0, within the stage
   // Passes the rows of the task's split to the sink. Returns the sink's first error unchanged.
   std::function<absl::Status(const RecordSink&)> scan;
+  // The same, for only those records of a collection that the entries in these ranges name.
+  std::function<absl::Status(const std::string& collection, const std::vector<KeyRange>& entries,
+                             const RecordSink&)>
+      look_up;
   // The partition that this task reads of each output of an earlier stage, in task order.
   std::function<absl::StatusOr<BlockSources>(uint32_t stage)> open;
   // Called between batches, also while no input is read. An error ends the task.
