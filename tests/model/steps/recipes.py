@@ -111,6 +111,41 @@ def take_work(world, queue, done):
             values.pop(0)
 
 
+@step("queue push, queue cancel, queue length, queue peek", queue=QUEUES)
+def push_with_kvctl(world, queue):
+    values = world.data.queues.setdefault(queue, [])
+    values.append(world.name("work"))
+    world.kvctl("queue", "push", queue, values[-1])
+    late, = world.json("queue", "push", queue, "late", "--delay-ms", 3_600_000)
+    require_equal(world.json("queue", "length", queue),
+                  [{"ready": len(values), "taken": 0, "delayed": 1}], "the length of a queue")
+    world.kvctl("queue", "cancel", queue, late["id"])
+    require_equal([item["value"] for item in world.json("queue", "peek", queue, "--limit", 256)],
+                  values, "the items of a queue")
+
+
+@step("queue take, queue done, queue retry, queue return, queue run", 2, queue=QUEUES,
+      end=["done", "retry", "return", "run"])
+def take_with_kvctl(world, queue, end):
+    values = world.data.queues.get(queue)
+    if not values:
+        world.kvctl("queue", "take", queue, "--wait-ms", 0, codes=[3])
+        return
+    expected = values[0]
+    if end == "run":
+        value = world.kvctl("queue", "run", "--wait-ms", 0, queue, "cat").out
+    else:
+        item, = world.json("queue", "take", queue, "--wait-ms", 0)
+        limit = ["--max-attempts", 0] if end == "retry" else []
+        world.kvctl("queue", end, queue, item["receipt"], *limit)
+        value = item["value"]
+    require_equal(value, expected, "the next item of a queue")
+    if end != "return":
+        values.pop(0)
+    if end == "retry":
+        values.append(expected)
+
+
 @step("undo", 0.7)
 def undo_deleted_queue(world):
     """The undo brings back each item, although a later one may have taken its number."""

@@ -3,7 +3,7 @@ import json
 
 from model import PEOPLE
 from registry import ANY, FLAG, step
-from shell import require_equal
+from shell import eventually, require, require_equal
 from steps.python import python
 
 RECORDS = PEOPLE + "r/"
@@ -56,12 +56,43 @@ def patch_record(world, id, field, text, in_transaction):
     require_equal(found, expected, "a patched record")
 
 
-@step("Kv.ClearCollection", 0.5)
-def clear_records(world):
-    if world.data.records:
+@step("collection patch", id=IDS)
+def patch_nothing(world, id):
+    record = world.data.records.get(RECORDS + id)
+    shown = world.kvctl("collection", "patch", PEOPLE, id, '{"absent": null}',
+                        codes=[int(not record)]).out
+    require_equal(json.loads(shown or "null"), record, "a patched record")
+
+
+@step("Kv.WriteRecord")
+def let_record_expire(world):
+    """It takes its index entries with it."""
+    record = json.dumps({field: "brief" for field in FIELDS})
+    world.kvctl("collection", "put", PEOPLE, "brief", record, "--ttl-ms", 1)
+    eventually(lambda: require(world.kvctl("collection", "get", PEOPLE, "brief", codes=None).code,
+                               "a record outlives its TTL"), 30)
+    world.kvctl("collection", "verify", PEOPLE)
+
+
+@step("collection clear, Kv.ClearCollection", 0.5, in_python=FLAG)
+def clear_records(world, in_python):
+    if world.data.records and in_python:
         deleted = python(world, f"result = db.collection({PEOPLE!r}).clear()")
         require_equal(deleted, len(world.data.records), "the number of cleared records")
-        world.data.records = {}
+    elif world.data.records:
+        world.kvctl("collection", "clear", PEOPLE)
+    world.data.records = {}
+
+
+@step("sql", field=FIELDS, text=TEXTS)
+def query_records(world, field, text):
+    """The result is the same with and without an index."""
+    if world.data.records:
+        rows = world.json("sql", f'SELECT id FROM "{PEOPLE.rstrip("/")}"'
+                          f" WHERE value->>'{field}' = '{text}' ORDER BY id")
+        expected = sorted(key for key, record in world.data.records.items()
+                          if record[field] == text)
+        require_equal([RECORDS + row["id"] for row in rows], expected, "the records of a query")
 
 
 @step("Kv.GetCollection, Kv.FindRecords", text=TEXTS)
