@@ -87,8 +87,8 @@ kvd_folder(tools/history
   DEPS kvd_client kvd_client_lib_connection kvd_client_tools_backup kvd_proto_types absl::flat_hash_set
   PRIVATE_DEPS kvd_client_lib_collection kvd_client_lib_kv kvd_proto_collection)
 
-# Reads CSV, JSON and text files.
-kvd_folder(tools/file_import DEPS kvd_client_tools_backup absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)
+# Reads CSV, JSON and text files, and stores their records under a prefix or in a collection.
+kvd_folder(tools/file_import DEPS kvd_client_tools_backup kvd_proto_collection absl::flat_hash_set xxhash PRIVATE_DEPS lzma z zstd)
 
 # Parses and formats keys, transactions and jobs.
 kvd_folder(kvctl/text

@@ -2,6 +2,7 @@
 is marked as needing a repair."""
 import itertools
 import json
+import re
 import unittest
 from typing import Any
 
@@ -34,6 +35,11 @@ class Bypass(unittest.TestCase):
     def put(self, users: Collection, record_id: str, email: Any, **fields: Any) -> Any:
         return self.kv.call("Kv.Put", key=users.key(f"r/{record_id}"),
                             value=json.dumps({"email": email}).encode(), **fields)
+
+    def warned(self, *words: Any) -> list[str]:
+        """Runs kvctl, and returns the collections for which it prints the repair command."""
+        return re.findall(r'warning: collection "(.+)" needs a repair.* collection repair \1\n',
+                          self.ctl(*words, code=None))
 
     def test_a_plain_put_or_delete_keeps_the_indexes(self) -> None:
         for users in (self.users(), self.users("spread")):
@@ -146,37 +152,45 @@ class Bypass(unittest.TestCase):
     def test_a_bulk_change_leaves_the_mark_unless_it_reverts_the_whole_prefix(self) -> None:
         rows = self.cluster.home / "rows.jsonl"
         rows.write_text('{"id": "bob", "email": "b"}\n')
-        dump = self.cluster.home / "dump.json"
+        dump, backups = self.cluster.home / "dump.json", self.cluster.home / "backups"
         changes = {
             "import": lambda name, _: ("import", rows, "--prefix", f"{name}/r/", "--key", "id"),
             "dump": lambda *_: ("import", dump),
             "undo": lambda name, before: ("undo", f"{name}/r/ann", "--to", before),
             "delete": lambda name, _: ("delete", "--prefix", f"{name}/r/"),
+            "steps": lambda name, _: ("delete", "--prefix", f"{name}/i/", "--no-atomic"),
+            "restore": lambda name, _: ("restore", backups, "--prefix", f"{name}/r/", "--replace"),
         }
         for name, words in changes.items():
             with self.subTest(name):
                 users = self.users(name)
                 dump.unlink(missing_ok=True)
                 self.ctl("export", dump, "--prefix", f"{name}/")
+                if name == "restore":
+                    self.ctl("backup", "create", backups)
                 before = self.kv.call("Kv.Get", key=users.key("r/ann")).version.version
                 users.put("ann", {"email": "new"})
-                self.ctl(*words(name, before))
+                self.assertEqual(self.warned(*words(name, before)), [name])
                 self.assertTrue(users.needs_repair())
-                self.ctl("undo", f"{name}/", "--to", before)
+                self.assertEqual(self.warned("undo", f"{name}/", "--to", before), [])
                 self.assertEqual((users.needs_repair(), users.verify()), (False, (0, 0, 0)))
-                self.ctl("delete", "--prefix", f"{name}/")
+                self.assertEqual(self.warned("delete", "--prefix", f"{name}/"), [])
                 self.assertEqual(users.keys(), [])
 
     def test_a_bulk_change_marks_only_the_collections_in_its_range_that_it_writes(self) -> None:
         rows = self.cluster.home / "keys.jsonl"
         rows.write_text("".join(f'{{"id": "{key}"}}\n' for key in ("a", "one/r/bob", "z")))
         written, by_job, other = map(self.users, ("wide/one", "merged/text/one", "wide/two"))
-        self.ctl("import", rows, "--prefix", "wide/", "--key", "id")
+        self.assertEqual(self.warned("import", rows, "--prefix", "wide/", "--key", "id"),
+                         ["wide/one"])
         self.ctl("put", "text/one/r/bob", "{}")
         self.ctl("job", "run", "grep", "-p", "pattern=.", "--input", "prefix:text/",
                  "--output", "prefix:merged/", "--merge")
         self.assertEqual([users.needs_repair() for users in (written, by_job, other)],
                          [True, True, False])
+        self.assertEqual(self.warned("job", "run", "grep", "-p", "pattern=.", "--input",
+                                     "prefix:text/", "--output", f"prefix:{other.name}/r/",
+                                     "--merge"), [other.name])
 
 
 if __name__ == "__main__":

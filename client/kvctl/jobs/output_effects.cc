@@ -8,6 +8,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "client/tools/tables/descriptors.h"
 
 namespace kvd::kvctl {
@@ -51,6 +52,7 @@ void OutputEffects::ShowDryRunResult() const {
 }
 
 void OutputEffects::PrintUndo(const v1::JobStatus& job) const {
+  if (range_) TouchedCollections(*range_).WarnIfMarked(context_);
   if (had_keys_) PrintOutputUndo(context_, job);
 }
 

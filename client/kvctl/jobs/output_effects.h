@@ -23,7 +23,8 @@ class OutputEffects {
 
   // Throws a Failure if the job would certainly be refused.
   void ShowDryRunResult() const;
-  // Prints the command that reverts the job's output, if that has replaced any keys.
+  // Prints the command that reverts the job's output, if that has replaced any keys. Warns if the
+  // output has left a collection marked.
   void PrintUndo(const v1::JobStatus& job) const;
 
  private:

@@ -6,6 +6,7 @@
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/key_range.h"
 
@@ -81,6 +82,7 @@ void RunDeleteRange(Context& context, const DeleteArgs& args) {
   } else {
     std::cout << "OK deleted " << *deleted->keys << "\n";
   }
+  TouchedCollections(range).WarnIfMarked(context);
   if (deleted->keys.value_or(1) == 0) return;
   if (deleted->committed == 0) return affected.PrintKeyspaceUndoHint();
   PrintUndoHint(context, range, deleted->committed, deleted->undo_window, deleted->single_change);

@@ -11,6 +11,7 @@
 #include "client/kvctl/jobs/job_view.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "client/tools/history/undo.h"
 #include "proto/archive/manifest.h"
 #include "proto/types/cluster_identity.h"
@@ -126,6 +127,7 @@ void RunUndo(Context& context, const UndoArgs& args) {
   OrFail(ExplainUndoError(result.status(), args.to));
   ShowUndo(context, args, *result);
   if (!args.dry_run && result->first_write != 0) ResumeDroppedViews(context, options);
+  if (!args.dry_run) TouchedCollections(options.range).WarnIfMarked(context);
   PrintUndoHint(context, options.range, result->first_write, result->window, result->single_change);
 }
 

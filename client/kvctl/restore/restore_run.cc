@@ -17,6 +17,7 @@
 #include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/presplit.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "client/tools/atomic/atomic_change.h"
 #include "client/tools/backup/history.h"
 #include "client/tools/backup/narrow_chain.h"
@@ -243,6 +244,7 @@ void RestoreRun::Run() {
   } else {
     InterruptionNotice notice;
     if (summary_.records) RestoreAllRecords(selected_.records, /*quotas=*/true, &stores_);
+    TouchedCollections(options_.range).WarnIfMarked(context_);
     ShowRestoreSummary(context_, summary_);
     if (affected && summary_.result.committed.timestamp == 0) affected->PrintKeyspaceUndoHint();
   }

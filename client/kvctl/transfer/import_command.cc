@@ -10,6 +10,7 @@
 #include "client/kvctl/transfer/affected_objects.h"
 #include "client/kvctl/transfer/atomic_import.h"
 #include "client/kvctl/transfer/import_interrupt.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/loader.h"
@@ -144,7 +145,9 @@ int ImportRecords(Context& context, ImportArgs& args) {
   if (args.load.replace && !args.load.key.empty())
     AffectedObjects(context, PrefixRange(args.load.prefix)).Print();
   TransferProgress progress("imported", 0);
-  args.load.progress = [&](uint64_t records, uint64_t bytes) {
+  TouchedCollections touched(PrefixRange(args.load.prefix));
+  args.load.progress = [&](std::string_view key, uint64_t records, uint64_t bytes) {
+    touched.AddKey(key);
     if (!atomic) ImportInterruptNote::SetRecords(records);
     if (records % 256 == 0) progress.Show(records, bytes);
   };
@@ -181,6 +184,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
     std::cout << "{\"imported\": " << records << ", \"repeated_keys\": " << repeats
               << ", \"refused\": " << loader.refused()
               << ", \"other_lines\": " << args.omissions.Json() << "}\n";
+  touched.WarnIfMarked(context);
   if (atomic) atomic->PrintUndo(args.load.prefix);
   return loader.refused() > 0 ? kFileFailed : 0;
 }

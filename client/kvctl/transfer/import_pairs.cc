@@ -13,6 +13,7 @@
 #include "client/kvctl/transfer/atomic_import.h"
 #include "client/kvctl/transfer/import_interrupt.h"
 #include "client/kvctl/transfer/importer.h"
+#include "client/kvctl/transfer/touched_collections.h"
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/seen_keys.h"
@@ -77,6 +78,7 @@ class FileImport {
     if (context_.json()) {
       std::cout << "{\"imported\": " << records_ << ", \"expired\": " << expired_ << "}\n";
     }
+    touched_.WarnIfMarked(context_);
     if (atomic_) atomic_->PrintUndo(args_.prefix + exported_prefix_);
   }
 
@@ -184,6 +186,7 @@ class FileImport {
       }
       ttl = std::chrono::milliseconds(record.expires_ms - *now);
     }
+    touched_.AddKey(record.key);
     if (atomic_) return Collect(record);
     *more = importer_.Put(line_, record, ttl);
     if (*more) ++records_;
@@ -237,6 +240,7 @@ class FileImport {
   std::unique_ptr<AtomicImport> atomic_;  // null: `importer_` writes the records
   Importer importer_;
   files::SeenKeys seen_;
+  TouchedCollections touched_;
   ClusterTime time_;
   std::string exported_prefix_;
   TableCatalog exported_;

@@ -288,7 +288,7 @@ std::string_view Loader::MakeRow(const std::string& name, const Shape& shape, Fi
 
 absl::Status Loader::Put(const std::string& key, std::string_view value) {
   changed_ = true;
-  options_.progress(++records_, bytes_ += value.size());
+  options_.progress(key, ++records_, bytes_ += value.size());
   if (change_ != nullptr) return change_->Put(key, value);
   if (options_.key.empty() || !seen_.Add(key))
     return writer_.Add(Operation::Put(key, std::string(value)));

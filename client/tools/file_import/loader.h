@@ -26,7 +26,7 @@ struct LoadOptions {
   // this list and of the first file, so the list must have those of all later files.
   std::optional<std::vector<std::string>> added_columns;
   std::function<void(const std::string&)> note;  // a line for the user
-  std::function<void(uint64_t records, uint64_t bytes)> progress;
+  std::function<void(std::string_view key, uint64_t records, uint64_t bytes)> progress;
 };
 
 class Loader {
