@@ -12,15 +12,6 @@ namespace {
 
 constexpr size_t kEntryBytesMax = 3'072;
 
-// Null if the field is missing. If the path passes through an array, returns that array.
-const JsonValue* FindField(const JsonValue* value, const std::string& path) {
-  for (absl::string_view name : absl::StrSplit(path, '.')) {
-    if (value == nullptr || value->is_array()) break;
-    value = value->Member(FromAbsl(name));
-  }
-  return value;
-}
-
 absl::Status WithDetailOf(const absl::Status& typed, absl::Status error) {
   typed.ForEachPayload(
       [&](absl::string_view url, const absl::Cord& detail) { error.SetPayload(url, detail); });
@@ -28,6 +19,14 @@ absl::Status WithDetailOf(const absl::Status& typed, absl::Status error) {
 }
 
 }  // namespace
+
+const JsonValue* FindField(const JsonValue* value, const std::string& path) {
+  for (absl::string_view name : absl::StrSplit(path, '.')) {
+    if (value == nullptr || value->is_array()) break;
+    value = value->Member(FromAbsl(name));
+  }
+  return value;
+}
 
 Record::Record(std::string_view id, std::string_view json) : id_(id), json_(Parse(json)) {}
 

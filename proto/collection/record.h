@@ -11,6 +11,11 @@
 namespace kvd::collections {
 
 inline constexpr size_t kRecordBytesMax = size_t{256} << 10;
+// The kind of an exclusive bulk change whose client writes the entries of its records.
+inline constexpr char kLoadChangeKind[] = "collection-load";
+
+// Null if the field is missing. If the path passes through an array, returns that array.
+const JsonValue* FindField(const JsonValue* value, const std::string& path);
 
 class Record {
  public:

@@ -4,6 +4,7 @@
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/transfer/restore_checks.h"
+#include "client/kvctl/transfer/transfer_commands.h"
 #include "client/lib/collection/collection_keys.h"
 #include "client/lib/collection/list.h"
 
@@ -112,6 +113,7 @@ void AddCollectionCommands(CLI::App& app, Context& context, int* exit_code) {
   add("show", "Show the indexes, and count the records",
       [&context](const Collection& records) { ShowCollection(context, records.name()); });
   AddRecordCommands(group, context);
+  AddLoadCommand(group, context);
   add("clear", "Delete all records, and keep the indexes", [&context](const Collection& records) {
     const uint64_t deleted = OrFail(records.Clear());
     std::cout << (context.json() ? absl::StrCat("{\"deleted\": ", deleted, "}\n")

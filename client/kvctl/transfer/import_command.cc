@@ -226,54 +226,33 @@ void AddCellOptions(CLI::App* command, ImportArgs* args) {
       ->group(kWithPrefix);
 }
 
+CLI::Option* AddListOption(CLI::App* command, const char* name, const char* help,
+                           std::vector<std::string>* list) {
+  auto set = [list](const std::string& text) {
+    *list = SplitCsv(text).value_or(std::vector{text});
+  };
+  return command->add_option_function<std::string>(name, set, help)->join(',');
+}
+
+CLI::Option* AddChoiceOption(CLI::App* command, const char* name, const char* help,
+                             std::optional<bool>* choice) {
+  auto set = [choice](const std::string& text) { *choice = text == "yes"; };
+  return command->add_option_function<std::string>(name, set, help)
+      ->check(CLI::IsMember({"yes", "no"}));
+}
+
 void AddRecordOptions(CLI::App* command, ImportArgs* args) {
-  files::Hints& hints = args->hints;
-  auto add = [&](const char* name, const char* help,
-                 const std::function<void(const std::string&)>& set) {
-    return command->add_option_function<std::string>(name, set, help)->group(kWithPrefix);
-  };
-  auto add_list = [&](const char* name, const char* help, std::vector<std::string>* list) {
-    add(name, help, [=](const std::string& text) {
-      *list = SplitCsv(text).value_or(std::vector{text});
-    })->join(',');
-  };
-  auto add_choice = [&](const char* name, const char* help, std::optional<bool>* choice) {
-    add(name, help, [=](const std::string& text) {
-      *choice = text == "yes";
-    })->check(CLI::IsMember({"yes", "no"}));
-  };
-  add_list("--key", "Key columns, separated by commas (default: the key is FILE/LINE)",
-           &args->load.key);
-  add_list("--columns", "Names of the columns in the file's order, separated by commas",
-           &hints.columns);
-  add("--delimiter", "One character, or tab", [&hints](const std::string& text) {
-    hints.delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
-    if (hints.delimiter != '\t' &&
-        (text.size() != 1 || text.find_first_of("\"\r\n") == 0 || !absl::ascii_isascii(text[0])))
-      throw Failure{absl::InvalidArgumentError(
-          "--delimiter " + Escape(text) +
-          ": it must be tab, or one ASCII character other than a quote")};
-  });
-  add_choice("--header", "Whether the first row names the columns", &hints.header);
-  add_choice("--quotes", "Whether fields may be quoted", &hints.quotes);
-  add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints.backslashes);
-  add_choice("--trim", "Whether spaces around fields are dropped", &hints.trim);
-  add_choice("--comments", "Whether rows that begin with # are skipped", &hints.comments);
-  add_choice("--quoted-nulls",
-             R"(Whether a quoted cell can be NULL; with no, "" is the empty text)",
-             &args->load.cells.quoted_nulls);
+  AddListOption(command, "--key",
+                "Key columns, separated by commas (default: the key is FILE/LINE)", &args->load.key)
+      ->group(kWithPrefix);
+  AddReaderOptions(command, &args->hints, kWithPrefix);
+  AddChoiceOption(command, "--quoted-nulls",
+                  R"(Whether a quoted cell can be NULL; with no, "" is the empty text)",
+                  &args->load.cells.quoted_nulls)
+      ->group(kWithPrefix);
   AddCellOptions(command, args);
   for (CLI::Option* option :
-       {command->add_option("--line-end", hints.line_end, "Line terminator; lf also accepts CRLF")
-            ->check(CLI::IsMember({"lf", "cr"})),
-        command->add_option("--skip", hints.skip, "Number of lines to skip at the beginning"),
-        command->add_flag("--ragged", hints.ragged,
-                          "Accept rows with fewer fields than the header"),
-        command->add_flag("--empty-rows", hints.empty_rows,
-                          "Store rows whose fields are all empty"),
-        command->add_option("--records", hints.records,
-                            "The JSON field whose array holds the records, such as data.items"),
-        command
+       {command
             ->add_option("--type", args->types,
                          "Declare a column's type, such as zip=text; may be repeated")
             ->type_name("COLUMN=TYPE")
@@ -291,6 +270,39 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
 
 }  // namespace
 
+void AddReaderOptions(CLI::App* command, files::Hints* hints, const char* group) {
+  auto set_delimiter = [hints](const std::string& text) {
+    hints->delimiter = text == "tab" || text == "\\t" ? '\t' : text[0];
+    if (hints->delimiter != '\t' &&
+        (text.size() != 1 || text.find_first_of("\"\r\n") == 0 || !absl::ascii_isascii(text[0])))
+      throw Failure{absl::InvalidArgumentError(
+          "--delimiter " + Escape(text) +
+          ": it must be tab, or one ASCII character other than a quote")};
+  };
+  auto add_choice = std::bind_front(AddChoiceOption, command);
+  for (CLI::Option* option :
+       {AddListOption(command, "--columns",
+                      "Names of the columns in the file's order, separated by commas",
+                      &hints->columns),
+        command->add_option_function<std::string>("--delimiter", set_delimiter,
+                                                  "One character, or tab"),
+        add_choice("--header", "Whether the first row names the columns", &hints->header),
+        add_choice("--quotes", "Whether fields may be quoted", &hints->quotes),
+        add_choice("--backslashes", R"(Whether \" within quotes is a quote)", &hints->backslashes),
+        add_choice("--trim", "Whether spaces around fields are dropped", &hints->trim),
+        add_choice("--comments", "Whether rows that begin with # are skipped", &hints->comments),
+        command->add_option("--line-end", hints->line_end, "Line terminator; lf also accepts CRLF")
+            ->check(CLI::IsMember({"lf", "cr"})),
+        command->add_option("--skip", hints->skip, "Number of lines to skip at the beginning"),
+        command->add_flag("--ragged", hints->ragged,
+                          "Accept rows with fewer fields than the header"),
+        command->add_flag("--empty-rows", hints->empty_rows,
+                          "Store rows whose fields are all empty"),
+        command->add_option("--records", hints->records,
+                            "The JSON field whose array holds the records, such as data.items")})
+    option->group(group);
+}
+
 void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
   auto args = std::make_shared<ImportArgs>();
   CLI::App* command =
@@ -307,8 +319,7 @@ void AddTransferCommands(CLI::App& app, Context& context, int* exit_code) {
           "--format", args->hints.format,
           "File format; value stores a whole file (default: detected; json without --prefix)")
       ->check(CLI::IsMember({"json", "raw", "csv", "tsv", "jsonl", "json-array", "text", "value"}));
-  command->add_option("--encoding", args->hints.encoding,
-                      "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252 (default: detected)");
+  command->add_option("--encoding", args->hints.encoding, kEncodingHelp);
   command->add_flag("--resume", args->pairs.resume,
                     "Resume an interrupted import of keys and values; implies --no-atomic");
   command->add_flag("!--no-atomic", args->pairs.atomic,

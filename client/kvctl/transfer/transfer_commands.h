@@ -3,6 +3,7 @@
 
 #include "client/kvctl/common/context.h"
 #include "client/tools/file_import/bytes.h"
+#include "client/tools/file_import/shape.h"
 
 namespace kvd::kvctl {
 
@@ -27,11 +28,17 @@ struct RowExport {
 // the records are written.
 void ExportRows(Context& context, const RowExport& args, const ScanOptions& all_keys);
 
+// import_command.cc: the options that describe the layout of a file, in this group of the help.
+void AddReaderOptions(CLI::App* command, files::Hints* hints, const char* group);
+// load_command.cc: the subcommand of `collection`.
+void AddLoadCommand(CLI::App* group, Context& context);
 // export_command.cc
 void AddExportCommand(CLI::App& app, Context& context);
 // table_commands.cc
 void AddTableCommands(CLI::App& app, Context& context);
 
+inline constexpr const char* kEncodingHelp =
+    "Such as UTF-8, UTF-16LE, Windows-1250, Windows-1252 (default: detected)";
 inline constexpr const char* kRecordFooter =
     "json: {\"key\": ..., \"value\": ...}, with key_base64 or value_base64 for bytes that are not "
     "UTF-8,\n"

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "proto/collection/keys.h"
+#include "proto/collection/record.h"
 
 namespace kvd::node {
 namespace {
@@ -30,6 +31,8 @@ bool AnyOverlaps(const std::vector<KeyRange>& ranges, const KeyRange& keys) {
 }  // namespace
 
 ChangedCollections CollectionsChangedBy(const BulkRecord& record) {
+  if (record.request().exclusive() && record.request().kind() == collections::kLoadChangeKind)
+    return {};
   const std::vector<KeyRange> ranges = JoinedRanges(record, /*replaced_only=*/false);
   const std::vector<KeyRange> consistent =
       JoinedRanges(record, /*replaced_only=*/!RevertsRanges(record));

@@ -16,8 +16,8 @@ struct ChangedCollections {
 };
 
 // Finds the collections with staged rows, and those in whose prefix a range begins or ends, unless
-// the change replaces all their keys or returns them to one timestamp. Requires: the commit was
-// requested.
+// the change replaces all their keys, returns them to one timestamp, or is a load. Requires: the
+// commit was requested.
 ChangedCollections CollectionsChangedBy(const BulkRecord& record);
 
 }  // namespace kvd::node

@@ -3,7 +3,8 @@ import json
 
 from model import PEOPLE
 from registry import ANY, FLAG, step
-from shell import eventually, require, require_equal
+from shell import eventually, line, require, require_equal
+from steps.bulk import mark
 from steps.python import python
 
 RECORDS = PEOPLE + "r/"
@@ -54,6 +55,26 @@ def patch_record(world, id, field, text, in_transaction):
         else:
             world.data.records = after
     require_equal(found, expected, "a patched record")
+
+
+@step("collection load", 3, first=IDS, second=IDS, mail=TEXTS, city=TEXTS, replace=FLAG, csv=FLAG,
+      undo=FLAG)
+def load_records(world, first, second, mail, city, replace, csv, undo):
+    loaded = [{"id": first, "mail": mail, "city": "x"}, {"id": second, "mail": "y", "city": city}]
+    lines = (["id,mail,city", *(",".join(record.values()) for record in loaded)] if csv
+             else [json.dumps(record) for record in loaded])
+    after = {**({} if replace else world.data.records),
+             **{RECORDS + record["id"]: record for record in loaded}}
+    time = mark(world, PEOPLE)
+    world.shell.run(line("printf", r"%s\n", *lines) + " >people")
+    refused = world.kvctl("collection", "load", PEOPLE, "people", *(["--replace"] * replace),
+                          *(["--format", "csv", "--header", "yes"] * csv), codes=None).code
+    require_equal(bool(refused), first == second or violates_an_index(world, after),
+                  "the refusal of a load")
+    if undo:
+        world.kvctl("undo", PEOPLE, "--to", time)
+    elif not refused:
+        world.data.records = after
 
 
 @step("collection patch", id=IDS)
