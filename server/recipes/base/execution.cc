@@ -79,7 +79,8 @@ void Execution::Continue() {
     reads_.Reset(highest);
     return Continue();
   }
-  outcome_.timestamp = std::max(lowest, reads_.snapshot());
+  // The result of an earlier attempt may have been read before its commit.
+  if (!outcome_.applied) outcome_.timestamp = std::max(lowest, reads_.snapshot());
   Finish(std::move(status));
 }
 
