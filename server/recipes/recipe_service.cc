@@ -161,12 +161,21 @@ void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem
       });
 }
 
-void RecipeService::MarkCollections(const std::vector<std::string>& prefixes,
+void RecipeService::MarkCollections(const std::vector<std::string>& prefixes, uint64_t marked_at,
                                     std::function<void(const absl::Status&)> done) {
-  const std::vector<collections::Keys> candidates(prefixes.begin(), prefixes.end());
-  parts_->runner.Run(
-      /*owner=*/0, [candidates](Transaction& t) { return MarkIndexed(t, candidates); },
-      [done = std::move(done)](const Outcome& outcome) { done(outcome.status); });
+  auto candidates =
+      std::make_shared<std::vector<collections::Keys>>(prefixes.begin(), prefixes.end());
+  auto select = [candidates, marked_at](Transaction& t) {
+    return marked_at == 0 ? absl::OkStatus() : KeepMarked(t, marked_at, candidates.get());
+  };
+  auto mark = [this, candidates, done = std::move(done)](const Outcome& selected) {
+    // Without the history, any of them may have had the mark.
+    if (!selected.status.ok() && !absl::IsOutOfRange(selected.status)) return done(selected.status);
+    parts_->runner.Run(
+        /*owner=*/0, [candidates](Transaction& t) { return MarkIndexed(t, *candidates); },
+        [done](const Outcome& outcome) { done(outcome.status); });
+  };
+  parts_->runner.Run(/*owner=*/0, select, mark);
 }
 
 void RecipeService::ExpireRecords(std::vector<shard::DueRecord> records,

@@ -38,9 +38,10 @@ class RecipeService {
   bool Concerns(const RequestItem& write) const;
   void Intercept(RequestItem write, std::function<void(ResponseItem)> done);
 
-  // Marks the collections with these prefixes as needing a repair, if they have indexes. May call
-  // back immediately, and does not after this object's destruction.
-  void MarkCollections(const std::vector<std::string>& prefixes,
+  // Marks the collections with these prefixes as needing a repair, if they have indexes. Unless
+  // `marked_at` is 0, it only renews the marks that existed at that timestamp. May call back
+  // immediately, and does not after this object's destruction.
+  void MarkCollections(const std::vector<std::string>& prefixes, uint64_t marked_at,
                        std::function<void(const absl::Status&)> done);
   // Deletes some of the records with their index entries, if they are unchanged, and reports
   // whether it has deleted any. Calls back as MarkCollections does.

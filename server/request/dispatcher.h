@@ -58,9 +58,9 @@ class Dispatcher {
   // Tells those who watch keys of the group, and who looks after leases: DataGroup::on_changes.
   void OnChanges(GroupId group);
   // See RecipeService::MarkCollections.
-  void MarkCollections(const std::vector<std::string>& prefixes,
+  void MarkCollections(const std::vector<std::string>& prefixes, uint64_t marked_at,
                        std::function<void(const absl::Status&)> done) {
-    recipes_.service()->MarkCollections(prefixes, std::move(done));
+    recipes_.service()->MarkCollections(prefixes, marked_at, std::move(done));
   }
   // Serves DataGroup::on_due_records.
   void ExpireRecords(std::vector<shard::DueRecord> records, std::function<void(bool)> done) {

@@ -174,9 +174,10 @@ void ChangeDriver::CheckQuotas(bool was_staging) {
     if (!fits.ok()) return Cancel(std::string(fits.message()));
     if (!was_staging) return Prepare();
     // Queries then see the mark as soon as the change. If this fails, Publish still sets it.
-    Mark(CollectionsChangedBy(record()).markable_before, [this](const absl::Status&) {
-      record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
-    });
+    Mark(CollectionsChangedBy(record()).markable_before, /*marked_at=*/0,
+         [this](const absl::Status&) {
+           record().parts_size() > 1 && record().rows() > 0 ? Probe() : Prepare();
+         });
   };
   quota_check_ = context_->quotas->CheckCommit(record(), lock);
   if (quota_check_ == nullptr) return lock(absl::OkStatus());
@@ -185,13 +186,14 @@ void ChangeDriver::CheckQuotas(bool was_staging) {
   if (!was_staging) reopen_at_ = context_->loop->Now() + kLockTimeMax;
 }
 
-void ChangeDriver::Mark(const std::vector<std::string>& prefixes,
+void ChangeDriver::Mark(const std::vector<std::string>& prefixes, uint64_t marked_at,
                         std::function<void(const absl::Status&)> then) {
   if (prefixes.empty() || context_->cluster->identity().version < kServedRecipesClusterVersion)
     return then(absl::OkStatus());
-  context_->mark_collections(prefixes, phase_.Bind([this, then](const absl::Status& status) {
-    if (!proposing_ && IsCurrent()) then(status);
-  }));
+  context_->mark_collections(prefixes, marked_at,
+                             phase_.Bind([this, then](const absl::Status& status) {
+                               if (!proposing_ && IsCurrent()) then(status);
+                             }));
 }
 
 // Repeats the open step, which locks nothing. A group that is electing a leader then delays the
@@ -240,7 +242,7 @@ void ChangeDriver::Commit() {
 
 // A repair or the change itself may have deleted the first mark. A new leader repeats this step.
 void ChangeDriver::Publish() {
-  Mark(CollectionsChangedBy(record()).all, [this](const absl::Status& status) {
+  auto publish = [this](const absl::Status& status) {
     if (!status.ok() && IsRetryable(status)) {
       problem_ = ToUtf8(absl::StrCat("marking a collection for a repair: ", status.message()));
       mark_again_ = context_->loop->After(kMarkRetryDelay, [this] {
@@ -251,6 +253,13 @@ void ChangeDriver::Publish() {
     BulkCommand command;
     command.set_published(true);
     Propose(std::move(command));
+  };
+  const ChangedCollections changed = CollectionsChangedBy(record());
+  Mark(changed.all, /*marked_at=*/0, [this, changed, publish](const absl::Status& status) {
+    if (!status.ok() && IsRetryable(status)) return publish(status);
+    // An undo leaves an equal mark untouched, so a repair whose work it has reverted would delete
+    // it.
+    Mark(changed.reverted, record().committed(), publish);
   });
 }
 

@@ -18,9 +18,9 @@
 
 namespace kvd::node {
 
-// Marks the collections with these prefixes as needing a repair, if they have indexes.
-using MarkCollections =
-    std::function<void(const std::vector<std::string>&, std::function<void(const absl::Status&)>)>;
+// See RecipeService::MarkCollections.
+using MarkCollections = std::function<void(const std::vector<std::string>&, uint64_t,
+                                           std::function<void(const absl::Status&)>)>;
 
 class ChangeDriver {
  public:
@@ -73,7 +73,7 @@ class ChangeDriver {
   void OnOpened(const BulkPart& target, const Answer& answer);
   void CheckQuotas(bool was_staging);
   // Continues with `then`, unless the phase ends first.
-  void Mark(const std::vector<std::string>& prefixes,
+  void Mark(const std::vector<std::string>& prefixes, uint64_t marked_at,
             std::function<void(const absl::Status&)> then);
   void Probe();
   void Prepare();

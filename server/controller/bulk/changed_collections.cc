@@ -50,7 +50,11 @@ ChangedCollections CollectionsChangedBy(const BulkRecord& record) {
     auto covers = [&whole](const KeyRange& range) { return range.Contains(whole); };
     const bool touched = AnyOverlaps(ranges, {keys.definition(), keys.definition() + '\0'}) ||
                          AnyOverlaps(ranges, keys.entries()) || AnyOverlaps(ranges, keys.records());
-    if (!touched || std::ranges::any_of(consistent, covers)) continue;
+    if (!touched) continue;
+    if (std::ranges::any_of(consistent, covers)) {
+      if (RevertsRanges(record)) changed.reverted.push_back(prefix);
+      continue;
+    }
     changed.all.push_back(prefix);
     if (!AnyOverlaps(ranges, {keys.definition(), keys.repair_mark() + '\0'}))
       changed.markable_before.push_back(prefix);

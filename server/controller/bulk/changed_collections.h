@@ -13,6 +13,8 @@ struct ChangedCollections {
   std::vector<std::string> all;
   // The ones whose definition and repair mark the change neither locks nor writes.
   std::vector<std::string> markable_before;
+  // Those that return to one timestamp, with the mark that they had then. They are not in `all`.
+  std::vector<std::string> reverted;
 };
 
 // Finds the collections with staged rows, and those in whose prefix a range begins or ends, unless

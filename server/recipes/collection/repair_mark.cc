@@ -40,6 +40,19 @@ absl::Status MarkIndexed(Transaction& t, const std::vector<collections::Keys>& c
   return indexed.status();
 }
 
+absl::Status KeepMarked(Transaction& t, uint64_t timestamp,
+                        std::vector<collections::Keys>* candidates) {
+  if (absl::Status fixed = t.ReadAt(timestamp); !fixed.ok()) return fixed;
+  std::vector<std::string> keys;
+  for (const collections::Keys& candidate : *candidates) keys.push_back(candidate.repair_mark());
+  auto marks = t.MultiGet(keys);
+  if (!marks.ok()) return marks.status();
+  std::erase_if(*candidates, [&t](const collections::Keys& candidate) {
+    return *t.Get(candidate.repair_mark()) == nullptr;
+  });
+  return absl::OkStatus();
+}
+
 bool IsOutOfSpace(const absl::Status& error) {
   return ReasonOf(error) == ErrorReason::kQuotaExceeded ||
          ReasonOf(error) == ErrorReason::kDiskFull;

@@ -23,6 +23,9 @@ absl::StatusOr<std::vector<bool>> ReadIndexed(Transaction& t,
 // Marks the collections that have such an index. An existing mark gets a new version, so that a
 // repair in progress does not delete it.
 absl::Status MarkIndexed(Transaction& t, const std::vector<collections::Keys>& candidates);
+// Removes the candidates that had no mark at the timestamp. The transaction must not write.
+absl::Status KeepMarked(Transaction& t, uint64_t timestamp,
+                        std::vector<collections::Keys>* candidates);
 
 // Whether a write was refused by a quota or a full disk.
 bool IsOutOfSpace(const absl::Status& error);
