@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/types/lease_records.h"
+
 namespace kvd::served {
 namespace {
 
@@ -47,10 +49,19 @@ size_t TakenTogether(const std::vector<StoredItem>& items, const v1::TakeRequest
 absl::Status RecoverClaim(Transaction& t, const QueueKeys& keys, Call* call) {
   auto claims = ReadEntries(t, {.prefix = keys.claims});
   if (!claims.ok()) return claims.status();
-  std::vector<std::string> positions;
+  auto is_earlier = [&t](Transaction::Value key) { return !key || key->version() != t.snapshot(); };
+  std::erase_if(*claims, [&](const Entry& claim) { return is_earlier(claim.version); });
+  // Another group may have committed a claim at the same timestamp, with another lease.
+  std::vector<std::string> lease_records, positions;
   for (const Entry& claim : *claims) {
-    if (claim.version->version() == t.snapshot())
-      positions.push_back(recipes::NumberedKey("", claim.number));
+    lease_records.push_back(lease::AttachedKey(call->request().take().lease_id(),
+                                               recipes::NumberedKey(keys.claims, claim.number)));
+  }
+  auto attached = t.MultiGet(lease_records);
+  if (!attached.ok()) return attached.status();
+  for (size_t i = 0; i < claims->size(); ++i) {
+    if (!is_earlier((*attached)[i]))
+      positions.push_back(recipes::NumberedKey("", (*claims)[i].number));
   }
   auto items = keys.Read(t, positions);
   if (items.ok()) Respond(keys, *items, t.snapshot(), call);

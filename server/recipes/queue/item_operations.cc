@@ -15,14 +15,20 @@ std::string DeadLetterOf(const std::string& queue, const v1::RetryOptions& retry
 
 // Finds the position of the item that was pushed at the transaction's timestamp. It is among the
 // last ones, unless later items have a shorter delay.
-absl::StatusOr<std::string> PushedPosition(Transaction& t, const QueueKeys& keys, bool delayed) {
+absl::StatusOr<std::string> PushedPosition(Transaction& t, const QueueKeys& keys,
+                                           const v1::PushRequest& request) {
+  const bool delayed = request.delay_ms() != 0;
   EntryQuery query{.prefix = delayed ? keys.delayed : keys.items, .limit = 16, .reverse = true};
   while (true) {
     auto entries = ReadEntries(t, query);
     if (!entries.ok()) return entries.status();
     for (const Entry& entry : *entries) {
-      if (entry.version->version() == t.snapshot())
-        return recipes::NumberedKey(delayed ? kDelayedMark : "", entry.number);
+      if (entry.version->version() != t.snapshot()) continue;
+      // Another group may have committed an item at the same timestamp.
+      std::string position = recipes::NumberedKey(delayed ? kDelayedMark : "", entry.number);
+      auto found = keys.Read(t, {position});
+      if (!found.ok()) return found.status();
+      if (!found->empty() && found->front().value == request.value()) return position;
     }
     if (entries->size() < query.limit || entries->back().number == 0)
       return absl::NotFoundError("the item is missing");
@@ -85,7 +91,7 @@ void ItemOperations::Push(const CallPtr& call) {
     return position.status();
   };
   auto recover = [queue, &request, respond](Transaction& t) {
-    return respond(PushedPosition(t, queue->keys(), request.delay_ms() != 0));
+    return respond(PushedPosition(t, queue->keys(), request));
   };
   runner_.Serve(
       call, queue->IdempotenceOf(*call, recover), [queue, &request, respond](Transaction& t) {
