@@ -104,7 +104,9 @@ kvd_test(quota_world_test SRCS admission/quota_world_test.cc DEPS kvd_scenario_w
 kvd_test(standby_scenario_test SRCS standby_scenario_test.cc DEPS kvd_scenario_world kvd_tests_sim_standby)
 kvd_test(key_operations_test SRCS keys/key_operations_test.cc DEPS kvd_scenario_world)
 kvd_test(ordered_log_test SRCS keys/ordered_log_test.cc DEPS kvd_tests_sim_world TIMEOUT 900)
-kvd_library(kvd_recipe_client SRCS recipes/recipe_client.cc HDRS recipes/recipe_client.h DEPS kvd_tests_sim_world GTest::gtest)
+kvd_library(kvd_recipe_client SRCS recipes/recipe_client.cc recipes/recipe_work.cc recipes/undo_client.cc
+  HDRS recipes/recipe_client.h recipes/recipe_work.h recipes/undo_client.h DEPS kvd_tests_sim_world GTest::gtest)
+kvd_test(collection_world_test SRCS recipes/collection_world_test.cc DEPS kvd_recipe_client TIMEOUT 900)
 kvd_test(lock_world_test SRCS recipes/lock_world_test.cc DEPS kvd_recipe_client TIMEOUT 900)
 kvd_test(queue_world_test SRCS recipes/queue_world_test.cc DEPS kvd_recipe_client TIMEOUT 900)
 kvd_test(recipe_scenario_test SRCS recipes/recipe_scenario_test.cc DEPS kvd_scenario_world)

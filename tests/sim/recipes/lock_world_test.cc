@@ -1,13 +1,13 @@
 // One lock under all faults, shared by callers of Acquire and by clients of 0.2.0. Each holder
 // appends its number to a log twice, on the condition that its place exists.
 #include <algorithm>
-#include <charconv>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
 #include "proto/types/recipe_keys.h"
-#include "tests/sim/recipes/recipe_client.h"
+#include "tests/sim/recipes/recipe_work.h"
+#include "tests/sim/recipes/undo_client.h"
 
 namespace kvd::sim {
 namespace {
@@ -118,7 +118,7 @@ class EarlierClient : public Holder {
   }
 };
 
-// Deletes the counter, as its TTL or an undo would.
+// Deletes the counter, as its TTL or a range delete would.
 class CounterRemover : public RecipeClient {
  public:
   using RecipeClient::RecipeClient;
@@ -132,11 +132,26 @@ class CounterRemover : public RecipeClient {
   }
 };
 
+// Brings back a deleted counter with an earlier value.
+class LockUndoer : public UndoClient {
+ public:
+  LockUndoer(World* world, Node node, size_t* undos) : UndoClient(world, node), undos_(*undos) {}
+
+ private:
+  void Run() override {
+    if (random().Chance(0.8)) return Again();
+    Undo({"l", "l0"}, [this](const Undone& undone) { undos_ += undone.committed != 0 ? 1 : 0; });
+  }
+
+  size_t& undos_;
+};
+
 class LockWork : public RecipeWork {
  public:
-  explicit LockWork(World* world) : RecipeWork(world) {
+  LockWork(World* world, uint64_t seed) : RecipeWork(world, kLock, PrefixRange("l/")) {
     Add<Acquirer>(4);
-    Add<EarlierClient>(1);
+    // A client of 0.2.0 would continue from the earlier value.
+    seed % 2 == 0 ? Add<LockUndoer>(1, &events_["undos"]) : Add<EarlierClient>(1);
     Add<CounterRemover>(1);
   }
 
@@ -148,25 +163,21 @@ class LockWork : public RecipeWork {
     for (absl::string_view number : absl::StrSplit(log, ' ', absl::SkipEmpty()))
       numbers.push_back(std::stoull(std::string(number)));
     EXPECT_TRUE(std::ranges::is_sorted(numbers)) << log;
-    appends = numbers.size();
+    events_["writes under the lock"] = numbers.size();
   }
-
-  size_t appends = 0;
 
  private:
   std::string BusyKey(Random& random) override {
     const char* keys[] = {"l", "l#", "l/", "l/1", "l0", "m"};
-    return keys[random.Below(std::size(keys))];
+    if (random.Chance(0.7)) return keys[random.Below(std::size(keys))];
+    // Among the places of the next seconds.
+    return recipes::NumberedKey("l/", (WallMillis() + random.Below(5'000)) * 1'000);
   }
 };
 
 TEST(LockWorld, HoldersNeverOverlapAndTheirNumbersRise) {
-  const size_t appends = ForRecipeSeeds([](World* world) {
-    LockWork work(world);
-    world->Run(&work);
-    return work.appends;
-  });
-  EXPECT_GT(appends, 20);
+  RunRecipeSeeds(
+      [](World* world, uint64_t seed) { return std::make_unique<LockWork>(world, seed); });
 }
 
 }  // namespace

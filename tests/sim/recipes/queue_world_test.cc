@@ -1,26 +1,55 @@
-// One queue under all faults, with splits among its items, producers of 0.4.0, and the writes of an
-// undo. Each item has a value of its own.
+// One queue under all faults, with splits among its items, producers of 0.4.0 and undos. Each item
+// has a value of its own.
+#include <algorithm>
 #include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/types/recipe_keys.h"
-#include "tests/sim/recipes/recipe_client.h"
+#include "tests/sim/recipes/recipe_work.h"
+#include "tests/sim/recipes/undo_client.h"
 
 namespace kvd::sim {
 namespace {
 
 constexpr char kQueue[] = "q";
 
+// The value of an item's key, which may be that of a delayed item.
+std::string ValueOfItem(const std::string& stored) { return stored.substr(stored.find(':') + 1); }
+
 struct QueueLedger {
+  // An item begins a new life when an undo brings it back. All numbers are timestamps, and a
+  // worker's removal has that of its claim.
   struct Item {
+    void Check(const std::string& value, bool remains) const {
+      auto life_of = [this](uint64_t timestamp) { return revivals.lower_bound(timestamp); };
+      auto is_last = [&](uint64_t timestamp) { return life_of(timestamp) == revivals.end(); };
+      for (auto removal = removals.begin(); removal != removals.end(); ++removal) {
+        auto again = std::next(removal);
+        auto later = claims.upper_bound(*removal);
+        EXPECT_TRUE(again == removals.end() || life_of(*again) != life_of(*removal))
+            << value << " was removed twice";
+        EXPECT_TRUE(later == claims.end() || life_of(*later) != life_of(*removal))
+            << value << " was delivered again, or removed with a lost claim";
+      }
+      const bool exists = pushed || !claims.empty() || !revivals.empty();
+      EXPECT_TRUE(!exists || remains || std::ranges::any_of(removals, is_last) ||
+                  std::ranges::any_of(possible_removals, is_last) || may_be_cancelled)
+          << value << " is lost";
+      EXPECT_FALSE(remains && (std::ranges::any_of(removals, is_last))) << value << " remains";
+      EXPECT_FALSE(cancelled && revivals.empty() && (remains || !removals.empty()))
+          << value << " was cancelled";
+    }
+
     bool pushed = false;  // as acknowledged
     std::string id;       // as far as any response has named it
-    bool may_be_gone = false;
-    bool gone = false;
-    uint64_t last_claim = 0;
-    uint64_t final_claim = 0;  // the one that has removed it
+    bool may_be_cancelled = false;
+    bool cancelled = false;
+    std::set<uint64_t> claims;
+    std::multiset<uint64_t> removals;
+    std::set<uint64_t> possible_removals;
+    std::set<uint64_t> revivals;
   };
 
   void NoteId(const std::string& value, const std::string& id) {
@@ -30,21 +59,13 @@ struct QueueLedger {
   }
   void NoteClaim(const v1::QueueItem& taken, uint64_t version) {
     NoteId(taken.value(), taken.id());
-    Item& item = items.at(taken.value());
-    item.last_claim = std::max(item.last_claim, version);
-    EXPECT_TRUE(!item.gone || version < item.final_claim)
-        << taken.value() << " was delivered again";
-  }
-  void NoteGone(const std::string& value, uint64_t claim) {
-    Item& item = items.at(value);
-    EXPECT_FALSE(std::exchange(item.gone, true)) << value << " was removed twice";
-    EXPECT_LE(item.last_claim, claim) << value << " was removed with a lost claim";
-    item.final_claim = claim;
+    items.at(taken.value()).claims.insert(version);
   }
 
+  RecipeEvents& events;
   std::map<std::string, Item> items;  // by value
   std::string last_claim_key;
-  std::map<std::string, uint64_t> replaced;  // the keys of items, with the undo's timestamp
+  std::map<std::string, uint64_t> replaced;  // the keys of items, with their new versions
 };
 
 class Producer : public RecipeClient {
@@ -108,9 +129,9 @@ class Producer : public RecipeClient {
     item.mutable_cancel_item()->set_name(kQueue);
     item.mutable_cancel_item()->set_id(ledger_.items[value].id);
     Submit(item, [this, value](const Response& response) {
-      if (!response.ok()) ledger_.items[value].may_be_gone = true;
-      if (response.ok() && response->cancel_item().removed())
-        ledger_.NoteGone(value, response->cancel_item().header().token());
+      QueueLedger::Item& known = ledger_.items[value];
+      known.cancelled = response.ok() && response->cancel_item().removed();
+      known.may_be_cancelled = known.cancelled || !response.ok();
       Again();
     });
   }
@@ -167,11 +188,13 @@ class QueueWorker : public RecipeClient {
     const uint64_t replaced = ledger_.replaced[*recipes::ItemOfClaim(taken.claim_key())];
     Submit(item, [=, this](const Response& response) {
       const bool removes = action == v1::FinishRequest::DONE;
-      if (!response.ok() && removes) ledger_.items[taken.value()].may_be_gone = true;
+      QueueLedger::Item& known = ledger_.items[taken.value()];
+      if (!response.ok() && removes) known.possible_removals.insert(batch.version());
       if (!response.ok() || !(response->finish().finished() || response->batch().conditions_held()))
         return Again();
       EXPECT_LT(replaced, batch.version()) << taken.value() << " was replaced after its claim";
-      if (removes) ledger_.NoteGone(taken.value(), batch.version());
+      if (removes) known.removals.insert(batch.version());
+      ledger_.events["completed items"] += removes ? 1 : 0;
       Work(lease, batch, next + 1);
     });
   }
@@ -179,10 +202,10 @@ class QueueWorker : public RecipeClient {
   QueueLedger& ledger_;
 };
 
-// Lowers or deletes the counter, or writes a taken item again.
-class QueueUndoer : public RecipeClient {
+// Lowers the counter, or writes a taken item again, as a restore would.
+class QueueMeddler : public RecipeClient {
  public:
-  QueueUndoer(World* world, Node node, QueueLedger* ledger)
+  QueueMeddler(World* world, Node node, QueueLedger* ledger)
       : RecipeClient(world, node), ledger_(*ledger) {}
 
  private:
@@ -208,12 +231,46 @@ class QueueUndoer : public RecipeClient {
   QueueLedger& ledger_;
 };
 
+class QueueUndoer : public UndoClient {
+ public:
+  QueueUndoer(World* world, Node node, QueueLedger* ledger)
+      : UndoClient(world, node), ledger_(*ledger) {}
+
+ private:
+  static std::set<std::string> ItemsOf(const Snapshot& snapshot) {
+    std::set<std::string> values;
+    for (const auto& [key, version] : snapshot.rows) {
+      if (key.starts_with("q/")) values.insert(ValueOfItem(version.value()));
+    }
+    return values;
+  }
+
+  void Run() override {
+    if (random().Chance(0.96)) return Again();
+    Undo(PrefixRange(kQueue), [this](const Undone& undone) {
+      if (undone.committed == 0) return;
+      std::set<std::string> removed = ItemsOf(undone.present);
+      for (const std::string& value : ItemsOf(undone.earlier)) {
+        if (removed.erase(value) != 0) continue;
+        ledger_.items.at(value).revivals.insert(undone.committed);
+        ++ledger_.events["items revived by an undo"];
+      }
+      for (const std::string& value : removed)
+        ledger_.items.at(value).removals.insert(undone.committed);
+    });
+  }
+
+  QueueLedger& ledger_;
+};
+
 class QueueWork : public RecipeWork {
  public:
-  explicit QueueWork(World* world) : RecipeWork(world) {
-    Add<Producer>(3, &ledger);
-    Add<QueueWorker>(5, &ledger);
-    Add<QueueUndoer>(1, &ledger);
+  explicit QueueWork(World* world) : RecipeWork(world, kQueue, {"q/0000000000000001", "q/@"}) {
+    events_ = {{"completed items", 0}, {"items revived by an undo", 0}};
+    Add<Producer>(3, &ledger_);
+    Add<QueueWorker>(5, &ledger_);
+    Add<QueueMeddler>(1, &ledger_);
+    Add<QueueUndoer>(1, &ledger_);
   }
 
   // Calls that do not wait must find all items that are left.
@@ -235,7 +292,7 @@ class QueueWork : public RecipeWork {
     std::set<std::string> found;
     for (v1::TakeResponse batch; !(batch = Insist(take).take()).items().empty();) {
       for (const v1::QueueItem& item : batch.items()) {
-        ledger.NoteClaim(item, batch.version());
+        ledger_.NoteClaim(item, batch.version());
         EXPECT_TRUE(found.insert(item.value()).second) << item.value() << " exists twice";
       }
     }
@@ -247,36 +304,29 @@ class QueueWork : public RecipeWork {
       page = Insist(scan).scan();
       for (const v1::ScanResponse::Row& row : page.rows()) {
         const std::string& value = row.version().value();
-        EXPECT_TRUE(found.insert(value.substr(value.find(':') + 1)).second) << value;
+        EXPECT_TRUE(found.insert(ValueOfItem(value)).second) << value;
       }
       scan.mutable_scan()->mutable_range()->set_start(page.resume_key());
     }
     EXPECT_EQ(found.size(), left.ready() + left.delayed());
-    for (const auto& [value, item] : ledger.items) {
-      EXPECT_TRUE(!item.pushed || item.gone || item.may_be_gone || found.contains(value))
-          << value << " is lost";
-    }
+    for (const auto& [value, item] : ledger_.items) item.Check(value, found.contains(value));
   }
-
-  QueueLedger ledger;
 
  private:
   std::string BusyKey(Random& random) override {
-    const std::string keys[] = {
-        "q",  "q!.", "q!0", "q#",
-        "q/", "q/@", "r",   recipes::NumberedKey("q/", random.Below(ledger.items.size() + 9))};
-    return keys[std::min(random.Below(std::size(keys) + 4), std::size(keys) - 1)];
+    const char* keys[] = {"q", "q!.", "q!0", "q#", "q/", "q/@", "r"};
+    if (random.Chance(0.5)) return keys[random.Below(std::size(keys))];
+    // Among the items that are in use, or among their claims.
+    const uint64_t number =
+        recipes::NumberIn("q!", ledger_.last_claim_key).value_or(0) + random.Below(30);
+    return recipes::NumberedKey(random.Chance(0.8) ? "q/" : "q!", number);
   }
+
+  QueueLedger ledger_{events_};
 };
 
 TEST(QueueWorld, EachItemIsCompletedOnceOrRemains) {
-  const size_t completed = ForRecipeSeeds([](World* world) {
-    QueueWork work(world);
-    world->Run(&work);
-    return std::ranges::count_if(work.ledger.items,
-                                 [](const auto& item) { return item.second.gone; });
-  });
-  EXPECT_GT(completed, 20);
+  RunRecipeSeeds([](World* world, uint64_t) { return std::make_unique<QueueWork>(world); });
 }
 
 }  // namespace

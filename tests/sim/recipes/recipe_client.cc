@@ -1,12 +1,33 @@
 #include "tests/sim/recipes/recipe_client.h"
 
-#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
+#include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "proto/types/error.h"
 
 namespace kvd::sim {
+namespace {
+
+// The part of a response that a retry must repeat. Empty unless the response shows a write.
+std::string EffectOf(const ResponseItem& response) {
+  if (const v1::AcquireResponse& place = response.acquire(); place.number() != 0)
+    return absl::StrCat(place.number(), " ", place.version());
+  if (const v1::WriteRecordResponse& write = response.write_record();
+      write.existed() && !write.has_plan())
+    return "existed " + write.json();
+  if (response.release().released() || response.finish().finished() ||
+      response.cancel_item().removed())
+    return "removed";
+  if (response.write().version() != 0) return std::to_string(response.write().version());
+  std::string effect = response.push().has_plan() ? "" : response.push().id();
+  for (const v1::QueueItem& item : response.take().items())
+    absl::StrAppend(&effect, item.id(), " ", item.attempt(), " ", item.receipt(), " ");
+  return effect;
+}
+
+}  // namespace
 
 void RecipeClient::Again() {
   idle_ = stopped_;
@@ -17,21 +38,62 @@ void RecipeClient::After(Duration pause, std::function<void()> task) {
   timer_ = loop_.After(pause, std::move(task));
 }
 
-void RecipeClient::Submit(RequestItem request, std::function<void(const Response&)> done) {
-  const MonotonicTime deadline = loop_.Now() + kCallDeadline + milliseconds(WaitOf(request).ms());
+void RecipeClient::Call(const std::string& address, RequestItem item, Duration timeout,
+                        std::function<void(Response)> done) {
+  auto receive = [this, request = requests_, done = std::move(done)](Response response) {
+    if (!response.ok() || request != requests_ || lost_ || EffectOf(*response).empty() ||
+        random().Chance(0.9))
+      return done(std::move(response));
+    lost_ = *std::move(response);
+    done(OutcomeUnknownError("the response was lost"));
+  };
+  caller_.Call(address, std::move(item), timeout, std::move(receive));
+}
+
+void RecipeClient::Submit(RequestItem request, std::function<void(const Response&)> done,
+                          Duration timeout) {
+  ++requests_;
+  lost_.reset();
+  const MonotonicTime deadline = loop_.Now() + timeout + milliseconds(WaitOf(request).ms());
   static const bool traces = std::getenv("KVD_TRACE") != nullptr;
   std::string asked = traces ? request.ShortDebugString() : "";
-  session_.Submit(
-      std::move(request), deadline, [asked, done = std::move(done)](const Response& response) {
-        if (traces)
-          std::cerr << asked << " -> "
-                    << (response.ok() ? response->ShortDebugString() : response.status().ToString())
-                    << "\n";
-        EXPECT_FALSE(absl::IsInvalidArgument(response.status()) ||
-                     absl::IsInternal(response.status()) || absl::IsCancelled(response.status()))
-            << response.status();
-        done(response);
-      });
+  auto check = [this, asked, done = std::move(done)](const Response& response) {
+    const absl::Status& status = response.status();
+    if (traces)
+      std::cerr << (loop_.Now() - MonotonicTime()) / milliseconds(1) << " ms: " << asked << " -> "
+                << (status.ok() ? response->ShortDebugString() : status.ToString()) << "\n";
+    EXPECT_FALSE(absl::IsInvalidArgument(status) || absl::IsInternal(status) ||
+                 absl::IsCancelled(status))
+        << status;
+    if (lost_ && status.ok()) {
+      EXPECT_EQ(EffectOf(*response), EffectOf(*lost_)) << "a retry has another result";
+      ++recovered_;
+    }
+    done(response);
+  };
+  session_.Submit(std::move(request), deadline, std::move(check));
+}
+
+void RecipeClient::Read(const KeyRange& range, uint64_t timestamp,
+                        std::function<void(const Snapshot*)> done) {
+  ReadOn(range, {timestamp}, std::move(done));
+}
+
+void RecipeClient::ReadOn(const KeyRange& range, Snapshot read,
+                          std::function<void(const Snapshot*)> done) {
+  RequestItem item;
+  item.mutable_scan()->mutable_range()->set_start(range.start);
+  item.mutable_scan()->mutable_range()->set_end(range.end);
+  item.mutable_scan()->mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
+  item.mutable_scan()->mutable_read()->set_timestamp(read.timestamp);
+  Submit(std::move(item), [this, range, read = std::move(read),
+                           done = std::move(done)](const Response& response) mutable {
+    if (!response.ok()) return done(nullptr);
+    const v1::ScanResponse& page = response->scan();
+    read.timestamp = page.read_timestamp();
+    for (const v1::ScanResponse::Row& row : page.rows()) read.rows[row.key()] = row.version();
+    page.done() ? done(&read) : ReadOn({page.resume_key(), range.end}, std::move(read), done);
+  });
 }
 
 void RecipeClient::Ask(RequestItem request, Then then) {
@@ -58,54 +120,6 @@ void RecipeClient::ExpectNoKeys(uint64_t lease) {
       ADD_FAILURE() << key << " belongs to a lease whose client does not know of it";
     Again();
   });
-}
-
-void RecipeWork::Start(bool) {
-  for (const auto& client : clients_) client->Start();
-  Reshape();
-}
-
-void RecipeWork::Reshape() {
-  timer_ = loop_.After(milliseconds(loop_.random().Between(100, 1'500)), [this] {
-    const OutsideOfLoops as_an_operator;
-    world_.Reshape(loop_.random(), BusyKey(loop_.random()));
-    Reshape();
-  });
-}
-
-void RecipeWork::Finish() {
-  world_.Elapse(std::chrono::seconds(1));
-  for (const auto& client : clients_) client->Stop();
-  ASSERT_TRUE(world_.Await([this] { return std::ranges::all_of(clients_, &RecipeClient::idle); },
-                           std::chrono::minutes(1)));
-}
-
-ResponseItem RecipeWork::Insist(const RequestItem& request) {
-  std::optional<absl::StatusOr<ResponseItem>> response;
-  for (int attempt = 0; attempt < 10 && !(response && response->ok()); ++attempt) {
-    response.reset();
-    loop_.Post([&] {
-      session_.Submit(request, loop_.Now() + std::chrono::seconds(30),
-                      [&](const auto& result) { response = result; });
-    });
-    KVD_CHECK(world_.Await([&] { return response.has_value(); }, std::chrono::minutes(2)));
-  }
-  KVD_CHECK_MSG(response->ok(), response->status().ToString());
-  return **response;
-}
-
-size_t ForRecipeSeeds(const std::function<size_t(World*)>& run) {
-  const char* given = std::getenv("KVD_RECIPE_SEEDS");
-  const std::string seeds = given == nullptr ? "12" : given;
-  const size_t dash = seeds.find('-');
-  const uint64_t last = std::stoull(seeds.substr(dash + 1));
-  size_t sum = 0;
-  for (uint64_t seed = dash == seeds.npos ? 1 : std::stoull(seeds); seed <= last; ++seed) {
-    SCOPED_TRACE(testing::Message() << "KVD_RECIPE_SEEDS=" << seed << "-" << seed);
-    World world({.seed = seed, .clients = 0, .upgrade = seed % 3 == 0, .watches = false});
-    sum += run(&world);
-  }
-  return sum;
 }
 
 }  // namespace kvd::sim
