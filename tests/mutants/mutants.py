@@ -32,6 +32,7 @@ SCRATCH = ROOT / ".build" / "mutants"
 # A mutant has to be found within so many seeds; more are refused (docs/internals/testing/simulator.md).
 SEEDS_MAX = 2000
 CORE_SEEDS_MAX = 10000
+RECIPE_SEEDS_MAX = 200
 # What a run may take, for each second that the control took for as many seeds: no slow machine is a hang.
 SLOWDOWN_MAX = 20
 
@@ -555,7 +556,8 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("standby", ["env", "KVD_SMALL_BUDGETS=1", directory / "tests/sim/standby_soak", "--stop", "--seeds", str(seeds)],
               seeds)]
-    found += [(test, ["ctest", "--test-dir", directory, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
+    ctest = ["env", f"KVD_RECIPE_SEEDS={min(seeds, RECIPE_SEEDS_MAX)}", "ctest", "--test-dir", directory]
+    found += [(test, [*ctest, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
     return [simulator for simulator in found if simulator[0] in chosen]
 
