@@ -39,7 +39,8 @@ foreach(COMMIT 6f03fdc 5477642)
 endforeach()
 released_unittest(python packages_test.Python)
 released_unittest(go packages_test.Go)
-foreach(TEST sdk python go 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
+released_unittest(shared_recipes shared_recipes_test)
+foreach(TEST sdk python go shared_recipes 7f2fab7_sdk 7f2fab7_formats 7f2fab7_features_upgrade
     6f03fdc_formats 6f03fdc_upgrade 5477642_formats 5477642_upgrade)
   set_tests_properties(released_${TEST}_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
     SKIP_RETURN_CODE 77
