@@ -136,7 +136,8 @@ void RecipeService::EndWaits(GroupId group) {
 
 bool RecipeService::Concerns(const RequestItem& write) const {
   // A store that has just started may not know yet that counters expire.
-  return RestartedCounter(write.batch()) != nullptr ||
+  return (write.has_batch() &&
+          RestartedCounter(write.batch(), parts_->context.loop->WallMillis()) != nullptr) ||
          (cluster_version() >= kServedRecipesClusterVersion && !BypassedCollections(write).empty());
 }
 
@@ -146,19 +147,20 @@ void RecipeService::Intercept(RequestItem write, std::function<void(ResponseItem
     done(std::move(response));
   };
   const CallPtr call = parts_->Open(std::move(write), GroupId(), std::move(respond));
-  const std::string* counter = RestartedCounter(call->request().batch());
-  if (counter == nullptr) return ExecuteDirectWrite(&parts_->runner, call);
-  parts_->runner.Run(
-      call->header().owner(),
-      [this, call, counter](Transaction& t) { return SeedCounter(parts_->context, t, *counter); },
-      [this, call](const Outcome& outcome) {
-        if (!outcome.status.ok()) return call->Respond(outcome.status);
-        RequestItem failing = call->request();
-        PreventRestart(failing.mutable_batch());
-        parts_->context.execute(std::move(failing), [call](ResponseItem response) {
-          call->Relay(std::move(response));
-        });
-      });
+  if (RestartedCounter(call->request().batch(), parts_->context.loop->WallMillis()) == nullptr)
+    return ExecuteDirectWrite(&parts_->runner, call);
+  auto request = std::make_shared<RequestItem>();
+  auto seed = [this, call, request](Transaction& t) {
+    *request = call->request();
+    const absl::StatusOr<bool> restarts = SeedCounter(parts_->context, t, request->batch());
+    if (restarts.value_or(false)) PreventRestart(request->mutable_batch());
+    return restarts.status();
+  };
+  parts_->runner.Run(call->header().owner(), seed, [this, call, request](const Outcome& outcome) {
+    if (!outcome.status.ok()) return call->Respond(outcome.status);
+    parts_->context.execute(std::move(*request),
+                            [call](ResponseItem response) { call->Relay(std::move(response)); });
+  });
 }
 
 void RecipeService::MarkCollections(const std::vector<std::string>& prefixes, uint64_t marked_at,

@@ -13,11 +13,14 @@ namespace kvd::served {
 // a double, until the year 2255.
 uint64_t NumberAt(uint64_t timestamp);
 
-// A client of 0.2.0 restarts a missing counter at 1, which would put it ahead of the holders.
-// Returns the counter if the batch does that, and otherwise null.
-const std::string* RestartedCounter(const v1::BatchRequest& batch);
-// Creates a missing counter at the cluster's time.
-absl::Status SeedCounter(const Context& context, Transaction& t, const std::string& counter);
+// A client of 0.2.0 only increments the counter. After an expiry it would restart at 1, or continue
+// from an old value that an undo has brought back. Returns the counter if the batch is such a
+// client's and its number is far behind the clock, and otherwise null.
+const std::string* RestartedCounter(const v1::BatchRequest& batch, uint64_t now_ms);
+// Raises the counter of such a batch to the cluster's time. Returns false if the number is recent
+// by that clock.
+absl::StatusOr<bool> SeedCounter(const Context& context, Transaction& t,
+                                 const v1::BatchRequest& batch);
 // Makes such a batch fail, so that its client reads the counter again. A retry still finds the
 // result of an earlier attempt.
 void PreventRestart(v1::BatchRequest* batch);

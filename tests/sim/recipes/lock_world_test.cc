@@ -150,7 +150,7 @@ class LockWork : public RecipeWork {
  public:
   LockWork(World* world, uint64_t seed) : RecipeWork(world, kLock, PrefixRange("l/")) {
     Add<Acquirer>(4);
-    // A client of 0.2.0 would continue from the earlier value.
+    // A client of 0.2.0 would continue from a recent value of a counter that was deleted.
     seed % 2 == 0 ? Add<LockUndoer>(1, &events_["undos"]) : Add<EarlierClient>(1);
     Add<CounterRemover>(1);
   }

@@ -210,6 +210,28 @@ TEST_F(RecipeScenario, AReleasedLockLeavesNoKeyAndItsNumbersStillRise) {
   EXPECT_GT(Ask(Acquire(kExclusive, 0)).acquire().number(), first.acquire().number());
 }
 
+TEST_F(RecipeScenario, AnEarlierClientDoesNotContinueFromAnOldCounter) {
+  const uint64_t number = Ask(Acquire(kExclusive, 0)).acquire().number();
+  RequestItem revive, enter;
+  revive.mutable_put()->set_key(recipes::CounterOf("a"));
+  revive.mutable_put()->set_value("7");
+  v1::Condition* same = enter.mutable_batch()->add_conditions();
+  same->set_key(revive.put().key());
+  same->set_version_equals(Ask(revive).write().version());
+  v1::BatchOperation* counter = enter.mutable_batch()->add_operations();
+  counter->set_key(revive.put().key());
+  counter->mutable_put()->set_value("8");
+  v1::BatchOperation* place = enter.mutable_batch()->add_operations();
+  place->set_key(recipes::NumberedKey("a/", 8));
+  place->mutable_put()->set_value("x");
+  place->mutable_put()->set_lease_id(kLeaseId);
+  const ResponseItem refused = Ask(enter);
+  EXPECT_TRUE(refused.has_batch() && !refused.batch().conditions_held());
+  RequestItem get;
+  get.mutable_get()->set_key(revive.put().key());
+  EXPECT_GE(std::stoull(Ask(get).get().version().value()), number);
+}
+
 TEST_F(RecipeScenario, ANameHasOneKind) {
   const ResponseItem held = Ask(Acquire(kExclusive, 0));
   EXPECT_TRUE(absl::IsFailedPrecondition(service::ErrorOf(Ask(Push("x")))));
