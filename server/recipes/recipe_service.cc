@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "proto/foundation/encoding/bytes.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "server/recipes/collection/bypassed_collections.h"
@@ -36,6 +37,7 @@ struct RecipeService::Parts {
   void NoteMarks(const RequestItem& request, const ResponseItem& response);
 
   CallPtr Open(RequestItem request, GroupId group, Done done);
+  void Dispatch(const CallPtr& call);
   void Withdraw(const CallPtr& call);
 
   Context context;
@@ -85,6 +87,22 @@ CallPtr RecipeService::Parts::Open(RequestItem request, GroupId group, Done done
   return call;
 }
 
+void RecipeService::Parts::Dispatch(const CallPtr& call) {
+  const std::string& name = RoutingKey(call->request());
+  switch (call->request().request_case()) {
+    case RequestItem::kAcquire: return locks.Of(name)->Acquire(call);
+    case RequestItem::kRelease: return locks.Of(name)->Release(call);
+    case RequestItem::kGetLeader: return locks.Of(name)->GetLeader(call);
+    case RequestItem::kPush: return items.Push(call);
+    case RequestItem::kTake: return consumers.Of(name)->Take(call);
+    case RequestItem::kFinish: return items.Finish(call);
+    case RequestItem::kCancelItem: return items.Cancel(call);
+    case RequestItem::kGetQueue: return GetQueue(&runner, call);
+    case RequestItem::kWithdraw: return Withdraw(call);
+    default: return collections.Execute(call);
+  }
+}
+
 void RecipeService::Parts::Withdraw(const CallPtr& call) {
   const uint64_t id = call->request().withdraw().wait_id();
   for (auto wait = waits.lower_bound({id, 0}); wait != waits.end() && wait->first == id; ++wait)
@@ -113,19 +131,15 @@ void RecipeService::RaiseClusterVersion(uint32_t version) {
 
 void RecipeService::Execute(RequestItem request, GroupId group, Done done) {
   const CallPtr call = parts_->Open(std::move(request), group, std::move(done));
-  const std::string& name = RoutingKey(call->request());
-  switch (call->request().request_case()) {
-    case RequestItem::kAcquire: return parts_->locks.Of(name)->Acquire(call);
-    case RequestItem::kRelease: return parts_->locks.Of(name)->Release(call);
-    case RequestItem::kGetLeader: return parts_->locks.Of(name)->GetLeader(call);
-    case RequestItem::kPush: return parts_->items.Push(call);
-    case RequestItem::kTake: return parts_->consumers.Of(name)->Take(call);
-    case RequestItem::kFinish: return parts_->items.Finish(call);
-    case RequestItem::kCancelItem: return parts_->items.Cancel(call);
-    case RequestItem::kGetQueue: return GetQueue(&parts_->runner, call);
-    case RequestItem::kWithdraw: return parts_->Withdraw(call);
-    default: return parts_->collections.Execute(call);
-  }
+  if (!call->request().has_acquire() && !call->request().has_push()) return parts_->Dispatch(call);
+  const std::string keys = RoutingKey(call->request()) + '/';
+  const std::string_view collection = collections::PrefixOfKey(keys);
+  if (collection.empty() || !MarksBypasses(parts_->context)) return parts_->Dispatch(call);
+  // The keys of this lock or queue would lie among the records or entries of a collection.
+  MarkCollections({std::string(collection)}, 0, [this, call](const absl::Status& status) {
+    status.ok() || IsOutOfSpace(status) ? parts_->Dispatch(call)
+                                        : call->Respond(BusyError(FromAbsl(status.message()), 50));
+  });
 }
 
 void RecipeService::EndWaits(GroupId group) {

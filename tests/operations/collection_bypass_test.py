@@ -84,6 +84,9 @@ class Bypass(unittest.TestCase):
             "duplicate": lambda users: self.put(users, "eve", "a"),
             "invalid": lambda users: self.put(users, "eve", []),
             "lease": lambda users: self.put(users, "eve", "e", lease_id=lease),
+            "lock": lambda users: self.kv.call("Kv.Acquire", name=users.key("r/ann"),
+                                               lease_id=lease),
+            "queue": lambda users: self.kv.call("Kv.Push", name=users.key("r")),
             "append": lambda users: self.assertEqual(
                 self.kv.call("Kv.Append", key=users.key("r/eve"), suffix=b"{}").length, 2),
             "increment": lambda users: self.assertEqual(
