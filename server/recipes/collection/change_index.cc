@@ -1,5 +1,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/types/error.h"
 #include "server/recipes/collection/index_entries.h"
 #include "server/recipes/collection/operations.h"
@@ -71,7 +72,9 @@ class IndexChange : public std::enable_shared_from_this<IndexChange> {
   void Wake(const absl::Status& builder_status) {
     if (!std::exchange(waits_, false)) return;
     call_->AtEndOfWait(nullptr);
-    builder_status.ok() ? Continue() : call_->Respond(builder_status);
+    if (builder_status.ok()) return Continue();
+    call_->Respond(WithSuffix(builder_status, "; the change of ", keys().Describe(name_),
+                              " is unfinished: repeat it to continue, or drop the index"));
   }
 
   absl::Status Run(Transaction& t) {
