@@ -132,6 +132,11 @@ class Load(unittest.TestCase):
                               (["--columns", "no,b,b.c,d,e"], 'the column "b" conflicts'),
                               (["--columns", "b,c,d,e,f"], '--id "no" is not one of the columns')]:
             self.assertIn(message, self.load(users, table, *flags, *more, code=2))
+        prices = ["id;Weight (kg.);price\n8;2;1.234,50\n", "--header", "yes", "--type",
+                  "price=numeric"]
+        self.assertIn("see --decimal-mark", self.load(users, *prices, code=2))
+        self.load(users, *prices, "--decimal-mark", ",")
+        self.assertEqual(self.record(users, "8"), {"id": "8", "Weight (kg.)": "2", "price": 1234.5})
         file = self.cluster.home / "page.json.gz"
         file.write_bytes(gzip.compress(json.dumps({"items": [{"u": {"id": 9}}]}).encode()))
         self.ctl("collection", "load", "formats", file, "--records", "items", "--id", "u.id")

@@ -192,22 +192,7 @@ int ImportRecords(Context& context, ImportArgs& args) {
 constexpr char kWithPrefix[] = "With --prefix";
 
 void AddCellOptions(CLI::App* command, ImportArgs* args) {
-  auto set_mark = [args](const std::string& mark) {
-    args->load.cells.decimal_mark = mark[0];
-    args->hints.decimal_comma = mark == ",";
-  };
-  command
-      ->add_option_function<std::string>(
-          "--decimal-mark", set_mark,
-          "Convert numbers such as 1.234,50 or 1,234.50, which have this mark")
-      ->check(CLI::Validator(
-          [](const std::string& mark) {
-            return mark == "," || mark == "."
-                       ? ""
-                       : "it is " + mark + ", but must be a comma or a point";
-          },
-          ""))
-      ->group(kWithPrefix);
+  AddDecimalMarkOption(command, &args->load.cells.decimal_mark, &args->hints)->group(kWithPrefix);
   command
       ->add_flag("--add-columns", args->add_columns,
                  "Match CSV columns by name, and add those that the table lacks")
@@ -269,6 +254,22 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
 }
 
 }  // namespace
+
+CLI::Option* AddDecimalMarkOption(CLI::App* command, std::optional<char>* mark,
+                                  files::Hints* hints) {
+  auto set = [mark, hints](const std::string& text) {
+    *mark = text[0];
+    hints->decimal_comma = text == ",";
+  };
+  auto check = [](const std::string& text) {
+    return text == "," || text == "." ? "" : "it is " + text + ", but must be a comma or a point";
+  };
+  return command
+      ->add_option_function<std::string>(
+          "--decimal-mark", set,
+          "Convert numbers such as 1.234,50 or 1,234.50, which have this mark")
+      ->check(CLI::Validator(check, ""));
+}
 
 void AddReaderOptions(CLI::App* command, files::Hints* hints, const char* group) {
   auto set_delimiter = [hints](const std::string& text) {

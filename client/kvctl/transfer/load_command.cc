@@ -22,6 +22,7 @@ struct LoadArgs {
   std::string path;
   std::string id_field = "id";
   std::vector<std::string> types;
+  std::optional<char> decimal_mark;
   files::Hints hints;
   bool replace = false;
 };
@@ -34,8 +35,9 @@ absl::Status AddLoadedRecords(const LoadArgs& args, files::RecordFile* file,
                               files::CollectionLoad* load) {
   files::FileRecord record;
   if (!file->Next(&record)) return file->status();
-  auto converter = files::RecordJson::For(file->shape(), args.id_field,
-                                          OrFail(tables::ParseDeclarations(args.types)));
+  auto converter =
+      files::RecordJson::For(file->shape(), args.id_field,
+                             OrFail(tables::ParseDeclarations(args.types)), args.decimal_mark);
   if (!converter.ok()) return converter.status();
   if (file->shape().kind == files::Shape::Kind::kTable && args.types.empty())
     NoteOnLoadedFile(args, "all cells are stored as strings; --type COLUMN=numeric stores numbers");
@@ -125,6 +127,7 @@ void AddLoadCommand(CLI::App* group, Context& context) {
                    "Store a column of CSV as bigint, numeric, boolean or json; may be repeated")
       ->type_name("COLUMN=TYPE")
       ->allow_extra_args(false);
+  AddDecimalMarkOption(command, &args->decimal_mark, &args->hints);
   command->add_option("--format", args->hints.format, "File format (default: detected)")
       ->check(CLI::IsMember({"csv", "tsv", "jsonl", "json-array"}));
   command->add_option("--encoding", args->hints.encoding, kEncodingHelp);

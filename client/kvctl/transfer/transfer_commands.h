@@ -30,6 +30,8 @@ void ExportRows(Context& context, const RowExport& args, const ScanOptions& all_
 
 // import_command.cc: the options that describe the layout of a file, in this group of the help.
 void AddReaderOptions(CLI::App* command, files::Hints* hints, const char* group);
+CLI::Option* AddDecimalMarkOption(CLI::App* command, std::optional<char>* mark,
+                                  files::Hints* hints);
 // load_command.cc: the subcommand of `collection`.
 void AddLoadCommand(CLI::App* group, Context& context);
 // export_command.cc

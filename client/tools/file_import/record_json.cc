@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/tools/types/declarations.h"
+#include "client/tools/types/local_forms.h"
 #include "proto/collection/record.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -15,9 +16,22 @@
 namespace kvd::files {
 namespace {
 
-absl::StatusOr<std::string> JsonOfCell(const ColumnType& column, const std::string& cell) {
+absl::Status InvalidCell(const ColumnType& column, const std::string& cell, const char* advice) {
+  return absl::InvalidArgumentError(absl::StrCat("the field ", Printable(column.name), " is ",
+                                                 Printable(cell), ", which is not a valid ",
+                                                 column.type, advice));
+}
+
+absl::StatusOr<std::string> JsonOfCell(const ColumnType& column, std::string cell,
+                                       std::optional<char> decimal_mark) {
   if (cell.empty()) return "null";
   if (column.type == "text") return collections::Quote(cell);
+  const bool is_number = column.type != "boolean" && column.type != "jsonb";
+  if (is_number && decimal_mark) {
+    std::optional<std::string> standard = tables::StandardNumber(cell, *decimal_mark);
+    if (!standard) return InvalidCell(column, cell, "");
+    cell = *std::move(standard);
+  }
   const tables::CellKind kind = tables::ClassifyCell(cell);
   if (column.type == "boolean") {
     if (kind == tables::CellKind::kBoolean) return absl::AsciiStrToLower(cell);
@@ -26,15 +40,18 @@ absl::StatusOr<std::string> JsonOfCell(const ColumnType& column, const std::stri
   } else if (column.type == "jsonb" || cell[0] == '-' || absl::ascii_isdigit(cell[0])) {
     if (collections::Json::Parse(cell).ok()) return cell;
   }
-  return absl::InvalidArgumentError(absl::StrCat("the field ", Printable(column.name), " is ",
-                                                 Printable(cell), ", which is not a valid ",
-                                                 column.type));
+  const bool has_comma = is_number && cell.find(',') != cell.npos;
+  return InvalidCell(column, cell, has_comma ? ": see --decimal-mark" : "");
 }
 
 // An object whose only value is `value`, at the path that the column's name denotes.
 std::string ObjectWithColumn(const std::string& name, std::string value) {
   std::vector<std::string> path = absl::StrSplit(name, '.');
-  if (std::ranges::count(path, "") > 0) path = {name};
+  // In a heading such as "Weight (kg.)", the dot is punctuation.
+  auto is_punctuation = [](char c) {
+    return absl::ascii_isspace(c) || (absl::ascii_ispunct(c) && c != '.' && c != '_' && c != '-');
+  };
+  if (std::ranges::count(path, "") > 0 || std::ranges::any_of(name, is_punctuation)) path = {name};
   for (; !path.empty(); path.pop_back())
     value = absl::StrCat("{", collections::Quote(path.back()), ":", value, "}");
   return value;
@@ -43,12 +60,14 @@ std::string ObjectWithColumn(const std::string& name, std::string value) {
 }  // namespace
 
 absl::StatusOr<RecordJson> RecordJson::For(const Shape& shape, std::string id_field,
-                                           std::vector<ColumnType> types) {
+                                           std::vector<ColumnType> types,
+                                           std::optional<char> decimal_mark) {
   using Kind = Shape::Kind;
   if (shape.kind == Kind::kText || shape.kind == Kind::kValue || shape.kind == Kind::kKeysAndValues)
     return absl::InvalidArgumentError("its format is not CSV or JSON records: see --format");
   RecordJson converter;
   converter.id_field_ = std::move(id_field);
+  converter.decimal_mark_ = decimal_mark;
   if (shape.kind != Kind::kTable) {
     if (types.empty()) return converter;
     return absl::InvalidArgumentError("--type applies only to CSV");
@@ -105,7 +124,7 @@ absl::StatusOr<RecordJson::Converted> RecordJson::ConvertRow(
     const std::vector<std::string>& cells) const {
   Converted converted{.id = cells[id_column_]};
   for (const Member& member : members_) {
-    auto value = JsonOfCell(columns_[member.column], cells[member.column]);
+    auto value = JsonOfCell(columns_[member.column], cells[member.column], decimal_mark_);
     if (!value.ok()) return value.status();
     absl::StrAppend(&converted.json, member.before, *value);
   }
