@@ -120,6 +120,23 @@ class Bypass(unittest.TestCase):
         self.put(plain, "ann", "a", ttl_ms=HOUR)
         self.assertEqual((users.keys(), plain.needs_repair()), ([], False))
 
+    def test_a_condition_on_the_definition_does_not_hide_a_plain_write(self) -> None:
+        users = self.users()
+
+        def commit(*operations: dict[str, Any]) -> None:
+            keys = [users.key(".collection"), *(operation["key"] for operation in operations)]
+            found = [self.kv.call("Kv.Get", key=key).version.version for key in keys]
+            self.assertTrue(self.kv.call("Kv.Batch", operations=operations, conditions=[
+                {"key": key, **({"version_equals": version} if version else {"absent": True})}
+                for key, version in zip(keys, found)]).conditions_held)
+        commit({"key": users.key("r/bob"), "put": {"value": b'{"email": "b"}'}})
+        commit({"key": users.key("r/ann"), "delete": {}})
+        self.assertEqual((users.ids("email"), users.needs_repair()), (["bob"], False))
+        plan = users.put("cy", {"email": "c"}, plan={}).plan
+        commit(*({"key": write.key, "put": {"value": write.put.value}} for write in plan.writes),
+               {"key": users.key("r/dan"), "put": {"value": b'{"email": "d"}'}})
+        self.assertTrue(users.needs_repair())
+
     def test_only_a_complete_repair_clears_the_mark(self) -> None:
         users = self.users()
         self.put(users, "eve", "a")

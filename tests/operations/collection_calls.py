@@ -51,8 +51,8 @@ class Collection:
                 for page in self.kv.stream("Kv.Scan", [scan]) for row in page.rows]
 
     def store(self, values: dict[str, Any]) -> None:
-        """Writes keys as a released client does, with a condition on the definition. None deletes
-        a key."""
+        """Writes keys without their index entries, and leaves no mark, as was possible below
+        cluster version 23. None deletes a key."""
         definition = self.kv.call("Kv.Get", key=self.key(".collection"))
         test = {"version_equals": definition.version.version} if definition.found else {
             "absent": True}
@@ -60,5 +60,8 @@ class Collection:
             {"key": self.key(suffix), "delete": {}} if value is None
             else {"key": self.key(suffix), "put": {"value": json.dumps(value).encode()}}
             for suffix, value in values.items()]
+        # The stores add no entries to a batch that names an entry itself.
+        unmaintained = {"key": self.key("i/none"), "delete": {}}
         assert self.kv.call("Kv.Batch", conditions=[{"key": self.key(".collection"), **test}],
-                            operations=operations).conditions_held
+                            operations=operations + [unmaintained]).conditions_held
+        self.kv.call("Kv.Delete", key=self.key(".needs-repair"))

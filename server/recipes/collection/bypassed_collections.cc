@@ -18,6 +18,7 @@ void AddBranch(const Operations& operations, bool BypassedCollection::*branch, B
     if (place == found->end())
       place = found->emplace(prefix, BypassedCollection{collections::Keys(prefix), false}).first;
     place->second.*branch = true;
+    place->second.has_records |= collections::HasRecordForm(operation.key());
     if (operation.has_delete_() && operation.key() == place->second.keys.definition())
       deleted.push_back(&place->second);
   }
@@ -25,21 +26,21 @@ void AddBranch(const Operations& operations, bool BypassedCollection::*branch, B
   for (BypassedCollection* collection : deleted) collection->*branch = false;
 }
 
-std::vector<BypassedCollection> WithoutValidated(ByPrefix found, const Conditions& conditions) {
+std::vector<BypassedCollection> WithValidation(ByPrefix found, const Conditions& conditions) {
   for (const v1::Condition& condition : conditions) {
     if (found.empty()) break;
     if (condition.has_unchanged()) {
       const KeyRange range{condition.key(), condition.unchanged().end()};
-      std::erase_if(found,
-                    [&](const auto& one) { return range.Contains(one.second.keys.definition()); });
+      for (auto& [prefix, one] : found) one.validated |= range.Contains(one.keys.definition());
     } else if (auto one = found.find(collections::PrefixOfKey(condition.key()));
                one != found.end() && condition.key() == one->second.keys.definition()) {
-      found.erase(one);
+      one->second.validated = true;
     }
   }
   std::vector<BypassedCollection> bypassed;
   for (auto& [prefix, collection] : found) {
-    if (collection.in_operations || collection.in_otherwise)
+    if ((collection.in_operations || collection.in_otherwise) &&
+        (!collection.validated || collection.has_records))
       bypassed.push_back(std::move(collection));
   }
   return bypassed;
@@ -49,7 +50,9 @@ template <class Request>
 std::vector<BypassedCollection> BypassedByKey(const Request& request) {
   const std::string_view prefix = collections::PrefixOfKey(request.key());
   if (prefix.empty()) return {};
-  return WithoutValidated({{prefix, {collections::Keys(prefix)}}}, request.conditions());
+  const BypassedCollection one{.keys = collections::Keys(prefix),
+                               .has_records = collections::HasRecordForm(request.key())};
+  return WithValidation({{prefix, one}}, request.conditions());
 }
 
 // A range that begins earlier deletes the definition before any entry or record.
@@ -79,7 +82,7 @@ std::vector<BypassedCollection> BypassedCollections(const RequestItem& write) {
   ByPrefix found;
   AddBranch(write.batch().operations(), &BypassedCollection::in_operations, &found);
   AddBranch(write.batch().otherwise(), &BypassedCollection::in_otherwise, &found);
-  return WithoutValidated(std::move(found), write.batch().conditions());
+  return WithValidation(std::move(found), write.batch().conditions());
 }
 
 }  // namespace kvd::served

@@ -15,10 +15,13 @@ struct BypassedCollection {
   // The branches that write its keys, without deleting its definition.
   bool in_operations = true;
   bool in_otherwise = false;
+  bool has_records = false;  // among the written keys
+  // The write has a condition on the definition, as those of a collection's clients have.
+  bool validated = false;
 };
 
-// Omits the collections on whose definition the write has a condition, as the writes of released
-// clients have. Empty for a request that is not a write of keys.
+// Omits a validated collection unless records are written. Empty for a request that is not a write
+// of keys.
 std::vector<BypassedCollection> BypassedCollections(const RequestItem& write);
 
 }  // namespace kvd::served

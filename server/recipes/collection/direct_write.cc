@@ -6,6 +6,7 @@
 #include "proto/types/error_rules.h"
 #include "server/recipes/collection/batch_form.h"
 #include "server/recipes/collection/bypassed_collections.h"
+#include "server/recipes/collection/entry_check.h"
 #include "server/recipes/collection/index_entries.h"
 #include "server/recipes/collection/repair_mark.h"
 #include "server/request/protocol/translate.h"
@@ -39,17 +40,37 @@ bool MayHaveWritten(const ResponseItem& response) {
 class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
  public:
   DirectWrite(Runner* runner, CallPtr call)
-      : runner_(*runner), call_(std::move(call)), bypassed_(BypassedCollections(call_->request())) {
-    for (const BypassedCollection& collection : bypassed_) candidates_.push_back(collection.keys);
+      : runner_(*runner),
+        call_(std::move(call)),
+        bypassed_(BypassedCollections(call_->request())) {}
+
+  void Start() { Run(&DirectWrite::DropMaintained, &DirectWrite::OnMaintainedDropped); }
+
+ private:
+  // A body may run again, and a collection that was dropped stays right.
+  absl::Status DropMaintained(Transaction& t) {
+    const RequestItem& write = call_->request();
+    for (auto one = bypassed_.begin(); one != bypassed_.end();) {
+      absl::StatusOr<bool> right = false;
+      if (one->validated && write.has_batch())
+        right = MaintainsEntries(t, one->keys, write.batch());
+      if (one->validated && !write.has_batch())
+        right = MaintainsEntries(t, one->keys, ToBatchForm(write).batch());
+      if (!right.ok()) return right.status();
+      one = *right ? bypassed_.erase(one) : one + 1;
+    }
+    return absl::OkStatus();
   }
 
-  void Start() {
+  void OnMaintainedDropped(const absl::Status& status) {
+    if (!status.ok()) return call_->Respond(status);
+    if (bypassed_.empty()) return SendUnchanged();
+    for (const BypassedCollection& collection : bypassed_) candidates_.push_back(collection.keys);
     if (call_->request().has_delete_range())
       return Run(&DirectWrite::MarkRangeWithKeys, &DirectWrite::OnRangeMarked);
     Run(&DirectWrite::ReadDefinitions, &DirectWrite::OnDefinitionsRead);
   }
 
- private:
   void Run(absl::Status (DirectWrite::*body)(Transaction&),
            void (DirectWrite::*then)(const absl::Status&)) {
     auto self = shared_from_this();
@@ -238,8 +259,8 @@ class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
 
   Runner& runner_;
   const CallPtr call_;
-  const std::vector<BypassedCollection> bypassed_;  // by prefix
-  std::vector<bool> indexed_;                       // for each of them
+  std::vector<BypassedCollection> bypassed_;  // by prefix
+  std::vector<bool> indexed_;                 // for each of them
   // Their keys. After the write, only those for which it had neither entries nor a mark.
   std::vector<collections::Keys> candidates_;
   RequestItem batch_form_;
