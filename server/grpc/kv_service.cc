@@ -103,6 +103,8 @@ void KvService::ExecuteWaiting(const Origin& origin, RequestItem item, ItemCallb
   auto memory = std::make_shared<admission::Ticket>(origin.connection->shared_from_this());
   if (absl::Status fits = memory->CheckBuffers(bytes); !fits.ok()) return done(ErrorItem(fits));
   memory->AddBuffers(bytes);
+  if (origin.peer->rights != nullptr)
+    done = RecheckedAfterWait(*origin.peer, item, std::move(done));
   std::shared_ptr<CallerWaits>& waits = origin.peer->waits;
   if (waits == nullptr) {
     waits = std::make_shared<CallerWaits>(loop_, dispatcher_);
@@ -116,6 +118,23 @@ void KvService::ExecuteWaiting(const Origin& origin, RequestItem item, ItemCallb
     memory.reset();
     done(std::move(response));
   });
+}
+
+ItemCallback KvService::RecheckedAfterWait(Peer peer, RequestItem item, ItemCallback done) {
+  return [this, peer = std::move(peer), item = std::move(item),
+          done = std::move(done)](ResponseItem response) mutable {
+    if (stopped_ || response.has_error() || !gate_->Outdated(peer))
+      return done(std::move(response));
+    const absl::Status allowed = WithOperation(item, [&](auto operation) {
+      return gate_->Recheck(&peer, acl::NeedOf(operation.RequestOf(item)));
+    });
+    if (allowed.ok()) return done(std::move(response));
+    // If the permissions are only unknown, the caller's retry gets the same items.
+    if (!absl::IsUnavailable(allowed)) ReturnItems(dispatcher_, RoutingKey(item), response.take());
+    ResponseItem refusal = ErrorItem(allowed);
+    refusal.set_id(response.id());
+    done(std::move(refusal));
+  };
 }
 
 void KvService::Stop() {

@@ -88,6 +88,8 @@ class KvService {
   // Has the dispatcher execute the request, and counts it in the metrics.
   void Execute(const Origin& origin, RequestItem&& item, ItemCallback done);
   void ExecuteWaiting(const Origin& origin, RequestItem item, ItemCallback done);
+  // Withholds the result of a wait if the user has lost the permission meanwhile.
+  ItemCallback RecheckedAfterWait(Peer peer, RequestItem item, ItemCallback done);
   void ExecuteDeleteAll(const Origin& origin, RequestItem item, ItemCallback done);
   // Responds with the error, and counts it in the metrics.
   void Refuse(const RequestItem& item, const absl::Status& status, const ItemCallback& done);

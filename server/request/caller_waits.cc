@@ -4,6 +4,16 @@
 
 namespace kvd::service {
 
+void ReturnItems(Dispatcher* dispatcher, const std::string& queue, const v1::TakeResponse& taken) {
+  for (const v1::QueueItem& item : taken.items()) {
+    RequestItem request;
+    request.mutable_finish()->set_name(queue);
+    request.mutable_finish()->set_receipt(item.receipt());
+    request.mutable_finish()->set_action(v1::FinishRequest::RETURN);
+    dispatcher->Execute(std::move(request), [](const auto&) {});
+  }
+}
+
 void CallerWaits::Execute(RequestItem request, ItemCallback done) {
   const v1::RequestHeader& header = *HeaderOf(request);
   v1::WaitOptions* options = MutableWaitOf(&request);
@@ -38,15 +48,7 @@ void CallerWaits::Stop() {
 
 void CallerWaits::Respond(const Wait& wait, ResponseItem response, const ItemCallback& done) {
   if (!wait.anonymous || dispatcher_ == nullptr) return done(std::move(response));
-  if (gone_) {
-    for (const v1::QueueItem& item : response.take().items()) {
-      RequestItem request;
-      request.mutable_finish()->set_name(wait.name);
-      request.mutable_finish()->set_receipt(item.receipt());
-      request.mutable_finish()->set_action(v1::FinishRequest::RETURN);
-      dispatcher_->Execute(std::move(request), [](const auto&) {});
-    }
-  }
+  if (gone_) ReturnItems(dispatcher_, wait.name, response.take());
   const v1::AcquireResponse& place = response.acquire();
   const bool stays = !gone_ && (place.acquired() || wait.continues);
   if (place.number() == 0 || stays) return done(std::move(response));

@@ -11,6 +11,9 @@
 
 namespace kvd::service {
 
+// Makes items that will not be sent to their caller ready again, without using an attempt.
+void ReturnItems(Dispatcher* dispatcher, const std::string& queue, const v1::TakeResponse& taken);
+
 class CallerWaits : public std::enable_shared_from_this<CallerWaits> {
  public:
   CallerWaits(Loop* loop, Dispatcher* dispatcher) : loop_(loop), dispatcher_(dispatcher) {}

@@ -1,4 +1,5 @@
 """No user can see, renew, revoke or block the lease of another one."""
+import concurrent.futures
 import unittest
 
 from rpc import Caller, as_user
@@ -56,6 +57,20 @@ class LeaseOwners(unittest.TestCase):
         self.expect("admin", self.grant("ann"), "OK")
         self.expect("ann", self.grant("admin"), DENIED)
         self.ctl("lease", "list", user="bob", code=8)
+
+    def test_a_waiting_worker_gets_no_item_after_its_permission_is_revoked(self):
+        self.ctl("role", "grant", "bob", "read,write", "lent/")
+        bob, admin = as_user(self.cluster, "bob"), as_user(self.cluster, "admin")
+        until(lambda: bob.code("Kv.Get", key=b"lent/key") == "OK")
+        take = {"name": b"lent/q", "lease_id": self.grant("bob"), "wait": {"ms": 50_000}}
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(bob.code, "Kv.Take", **take)
+            self.ctl("role", "revoke", "bob", "read,write", "lent/")
+            until(lambda: bob.code("Kv.Get", key=b"lent/key") == DENIED)
+            admin.call("Kv.Push", name=b"lent/q", value=b"secret")
+            self.assertEqual(waiting.result(), DENIED)
+        item, = self.cluster.json("queue", "take", "lent/q")
+        self.assertEqual(item["attempt"], 1)
 
     def test_a_user_cannot_choose_the_owner(self):
         bob, grant = as_user(self.cluster, "bob"), {"action": "GRANT", "ttl_ms": 600_000}
