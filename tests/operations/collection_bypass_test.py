@@ -50,9 +50,9 @@ class Bypass(unittest.TestCase):
             self.assertEqual((refused.applied, refused.current_version), (False, version))
             self.assertEqual((users.ids("email", "a"), users.ids("email", "b")), ([], ["ann"]))
             moved = self.kv.call("Kv.Batch", operations=[
-                {"key": key, "delete": {}},
+                {"key": key, "delete": {}}, {"key": b"count", "increment": {"delta": 1}},
                 {"key": users.key("r/bob"), "put": {"value": b'{"email": "b"}'}}])
-            self.assertEqual([item.existed for item in moved.items], [True, False])
+            self.assertEqual([item.existed for item in moved.items], [True, False, False])
             self.assertEqual(users.ids("email", "b"), ["bob"])
             self.assertTrue(self.kv.call("Kv.Delete", key=users.key("r/bob")).existed)
             self.assertEqual(users.keys(), [b".collection"])
@@ -141,6 +141,7 @@ class Bypass(unittest.TestCase):
         users = self.users()
         self.put(users, "eve", "a")
         self.assertTrue(users.find("email", "a").needs_repair)
+        self.kv.call("Kv.Delete", key=users.key(".needs-repair"))
         self.assertEqual(users.verify(repair=True), (0, 0, 1))
         self.assertTrue(users.put("eve", {"email": "e"}).needs_repair)
         users.verify()

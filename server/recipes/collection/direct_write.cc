@@ -159,7 +159,9 @@ class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
     return batch.otherwise().empty() && batch.operations_size() <= kMaintainedOperationsMax &&
            std::ranges::all_of(batch.operations(), [this](const v1::BatchOperation& operation) {
              const collections::Keys* keys = IndexedCollectionOf(operation.key());
-             return IsPlain(operation) && (!keys || keys->records().Contains(operation.key()));
+             // An ordered put has no key yet, which the write might need as its primary one.
+             if (keys == nullptr) return !operation.has_ordered_put();
+             return IsPlain(operation) && keys->records().Contains(operation.key());
            });
   }
 

@@ -8,6 +8,7 @@
 #include "server/recipes/collection/continuation.h"
 #include "server/recipes/collection/index_entries.h"
 #include "server/recipes/collection/operations.h"
+#include "server/recipes/collection/repair_mark.h"
 
 namespace kvd::served {
 namespace {
@@ -121,10 +122,15 @@ class Verification : public std::enable_shared_from_this<Verification> {
 
   // Queries still miss a record that cannot be indexed.
   void Finish() {
+    if (state_.next.empty() && state_.invalid != 0 && request_.repair() &&
+        MarksBypasses(runner_.context()))
+      return Run(&Verification::SetMark, &Verification::Respond);
     const bool concludes = state_.next.empty() && state_.invalid == 0 &&
                            (state_.mark_version != 0 || state_.tracks != 0);
     concludes ? Run(&Verification::Conclude, &Verification::Respond) : Respond();
   }
+
+  absl::Status SetMark(Transaction& t) { return MarkIndexed(t, {keys()}); }
 
   absl::Status Conclude(Transaction& t) {
     const absl::Status tracked = state_.tracks != 0 ? TrackIndexes(t) : absl::OkStatus();
