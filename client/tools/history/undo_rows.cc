@@ -74,7 +74,10 @@ absl::Status UndoRows::Revert(const ChangedKey& changed, uint64_t now, const bac
     case UndoAction::kPutWithLease: return RevertLeased(changed);
     case UndoAction::kExpire:
       counts_.Skip(changed.key, "its expiry time has passed");
-      if (collections::HasRecordForm(changed.key)) return add(EarlierRow(changed));
+      if (collections::HasRecordForm(changed.key)) {
+        counts_.deleted += changed.after ? 1 : 0;
+        return add(EarlierRow(changed));
+      }
       if (!changed.after) break;
       [[fallthrough]];
     case UndoAction::kDelete: return Delete(changed.key, add);
