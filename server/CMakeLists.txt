@@ -43,7 +43,7 @@ kvd_folder(group/maintenance DEPS kvd_raft_host kvd_server_group_apply)
 kvd_folder(group/replica DEPS kvd_server_group_maintenance PRIVATE_DEPS absl::time)
 
 # A handler for each family of commands.
-kvd_folder(group/handlers DEPS kvd_server_group_replica)
+kvd_folder(group/handlers DEPS kvd_server_group_replica PRIVATE_DEPS kvd_proto_collection)
 
 # The replicated state machine of a data group.
 kvd_folder(group DEPS kvd_server_group_handlers)

@@ -201,7 +201,7 @@ void RecipeService::ExpireRecords(std::vector<shard::DueRecord> records,
       [this, records = std::move(records)](Transaction& t) {
         return DeleteDueRecords(parts_->context, t, records);
       },
-      [done = std::move(done)](const Outcome& outcome) { done(outcome.applied); });
+      [done = std::move(done)](const Outcome& outcome) { done(outcome.status.ok()); });
 }
 
 }  // namespace kvd::served

@@ -43,8 +43,8 @@ class RecipeService {
   // immediately, and does not after this object's destruction.
   void MarkCollections(const std::vector<std::string>& prefixes, uint64_t marked_at,
                        std::function<void(const absl::Status&)> done);
-  // Deletes some of the records with their index entries, if they are unchanged, and reports
-  // whether it has deleted any. Calls back as MarkCollections does.
+  // Deletes some records of one collection with their index entries, if they are unchanged. Reports
+  // whether that has ended without an error, and calls back as MarkCollections does.
   void ExpireRecords(std::vector<shard::DueRecord> records, std::function<void(bool)> done);
 
  private:

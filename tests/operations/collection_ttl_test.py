@@ -53,6 +53,22 @@ class Expiry(unittest.TestCase):
                 for one in ids])
         self.await_only_the_permanent_record(users)
 
+    def test_a_locked_collection_does_not_delay_other_keys(self) -> None:
+        locked, other = self.users("locked"), self.users("other")
+        locked.put("ann", {"email": "a"}, ttl_ms=HOUR)
+        entries = {"range": {"start": locked.key("i/"), "end": locked.key("j")}}
+        change = self.kv.call("Bulk.BeginChange", request_id=1, ranges=[entries], exclusive=True)
+        self.kv.call("Kv.Batch", operations=[
+            {"key": locked.key("r/ann"), "change_ttl": {"set_ms": 1}}])
+        until(lambda: self.kv.code("Kv.Get", key=locked.key("r/ann")) == "RESOURCE_EXHAUSTED")
+        other.put("bob", {"email": "b"}, ttl_ms=1)
+        self.await_only_the_permanent_record(other)
+        self.assertEqual(self.ctl("scan", "locked0", "--count"), "0\n")
+        self.assertEqual(self.kv.code("Kv.FindRecords", name=b"locked"), "RESOURCE_EXHAUSTED")
+        self.ctl("op", "cancel", change.change_id)
+        until(lambda: self.kv.code("Kv.Get", key=locked.key("r/ann")) == "OK")
+        self.await_only_the_permanent_record(locked)
+
     def test_keys_that_only_look_like_records_expire(self) -> None:
         self.ctl("shard", "split", "a/r/")
         for key in (b"a/r/x", b"zz/r/x"):
@@ -84,6 +100,9 @@ class Expiry(unittest.TestCase):
             return self.expires_at(users, "ann") and at
         before = until(backed_up)
         self.await_only_the_permanent_record(users)
+        self.ctl("undo", "revived/", "--to", before)
+        self.await_only_the_permanent_record(users)
+        users.put("ann", {"email": "a", "city": None, "later": True})
         self.ctl("undo", "revived/", "--to", before)
         self.await_only_the_permanent_record(users)
         self.ctl("restore", backup, "--prefix", "revived/", "--into", "copy/")

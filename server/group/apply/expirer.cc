@@ -53,7 +53,7 @@ bool Expirer::full() const { return looked_ >= limit_ || bytes_ >= kValueBytesRe
 
 absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp timestamp) {
   timestamp_ = timestamp;
-  lists_records_ = command.lists_records;
+  command_ = &command;
   limit_ = std::min(command.limit, kKeysMax);
   meta_->expiring.millis = std::max(meta_->expiring.millis, command.expiring_ms);
   meta_->expiring.wall_ms = command.wall_ms;
@@ -72,6 +72,8 @@ absl::StatusOr<CommandResult> Expirer::Run(const Command& command, Timestamp tim
       revision.Add(key, {.kind = storage::VersionKind::kTombstone, .stamp = stamp}, bytes);
   }
   result_.deleted = due_.size();
+  // The next entry would only list the same records.
+  result_.more = result_.more && !keeps_hints_;
   meta_->StoreExpiring(*batch_, group_);
   return std::move(result_);
 }
@@ -101,7 +103,7 @@ absl::Status Expirer::TakeParked() {
       continue;
     }
     batch_->Delete(it->key());
-    absl::StatusOr<bool> keeps_hint = Take(ParkedKeyOf(NameOf(it->key())));
+    absl::StatusOr<bool> keeps_hint = TakeHinted(ParkedKeyOf(NameOf(it->key())));
     if (!keeps_hint.ok()) return keeps_hint.status();
     if (*keeps_hint) Park(id, ParkedKeyOf(NameOf(it->key())));
     it->Next();
@@ -119,7 +121,7 @@ absl::Status Expirer::TakeDue() {
   if (from >= end) return absl::OkStatus();
   auto it = view_->SeekFirst(Bounds(group_, from, end));
   for (; it->Valid() && !full(); it->Next()) {
-    absl::StatusOr<bool> keeps_hint = Take(DueKeyOf(NameOf(it->key())));
+    absl::StatusOr<bool> keeps_hint = TakeHinted(DueKeyOf(NameOf(it->key())));
     if (!keeps_hint.ok()) return keeps_hint.status();
     if (*keeps_hint) end = std::min(end, std::string(NameOf(it->key())));
     if (!*keeps_hint) batch_->Delete(it->key());
@@ -163,13 +165,24 @@ uint64_t Expirer::DelayMillis(const GroupMeta& meta, Timestamp now) {
   return MillisOf(now) - MillisOf(std::min(now, meta.CopiedUpto())) + kMarginMillis;
 }
 
+absl::StatusOr<bool> Expirer::TakeHinted(std::string_view key) {
+  constexpr uint64_t kPostponedMillis = 1'000;
+  absl::StatusOr<bool> listed = Take(key);
+  if (!listed.value_or(false)) return listed;
+  if (!std::binary_search(command_->stalled_collections.begin(),
+                          command_->stalled_collections.end(), collections::PrefixOfKey(key)))
+    return keeps_hints_ = true;
+  meta_->StoreDue(*batch_, group_, meta_->expiring.millis + kPostponedMillis, key);
+  return false;
+}
+
 bool Expirer::IsWritable(std::string_view key) const {
   return meta_->shards.Serving(key) != nullptr && !meta_->outputs.BlocksExpiry(key) &&
          !meta_->transactions.IsLocked(key);
 }
 
 absl::StatusOr<bool> Expirer::MayHaveEntries(std::string_view key) const {
-  if (!lists_records_ || !collections::HasRecordForm(key)) return false;
+  if (!command_->lists_records || !collections::HasRecordForm(key)) return false;
   const collections::Keys keys(collections::PrefixOfKey(key));
   if (!IsWritable(keys.definition())) return true;
   auto definition = reader_.Get(keys.definition(), timestamp_);

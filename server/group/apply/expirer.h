@@ -57,6 +57,9 @@ class Expirer {
   absl::Status TakeAwaited(const std::vector<std::string>& keys);
   // Returns whether the key's hint is still needed.
   absl::StatusOr<bool> Take(std::string_view key);
+  // Take for a key with a hint. The hint of a stalled collection's record is replaced by a later
+  // one.
+  absl::StatusOr<bool> TakeHinted(std::string_view key);
   bool IsWritable(std::string_view key) const;
   absl::StatusOr<bool> MayHaveEntries(std::string_view key) const;
   void Park(ShardId shard, std::string_view key);
@@ -72,7 +75,8 @@ class Expirer {
   storage::RowCache* const rows_;
   RecentWrites* const recent_;
   Timestamp timestamp_;
-  bool lists_records_ = false;
+  const Command* command_ = nullptr;
+  bool keeps_hints_ = false;
   uint32_t limit_ = 0;
   uint32_t looked_ = 0;
   size_t bytes_ = 0;                                   // of values that were read

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/collection/keys.h"
 #include "proto/types/cluster_identity.h"
 #include "server/group/apply/expirer.h"
 #include "server/group/state/shard_codec.h"
@@ -115,6 +116,11 @@ bool ExpiryHandler::MustAwait(const KeyRange& range) {
   if (replica_.meta.expiring.millis == 0 || replica_.cluster_version < kExpiryWaitClusterVersion ||
       !replica_.meta.standby.writable())
     return false;
+  for (const std::string& prefix : deletions_.Stalled(replica_.loop->Now())) {
+    if (!range.Overlaps(collections::Keys(prefix).records())) continue;
+    reads_wait_ = true;
+    return true;
+  }
   std::optional<uint64_t> next = NextDue();
   std::optional<uint64_t> now_ms = ExpiringMillis();
   if (!due_look_up_.fetching() && (!next || (now_ms && *now_ms <= *next + kOverdueMillisMax))) {
@@ -129,7 +135,8 @@ bool ExpiryHandler::MustAwait(const KeyRange& range) {
 }
 
 void ExpiryHandler::Hurry() {
-  if (reads_wait_ && !deleting_records_) Tick();
+  // While records are deleted, each entry would only list them again.
+  if (reads_wait_ && deletions_.empty()) Tick();
 }
 
 bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
@@ -186,6 +193,7 @@ void ExpiryHandler::ProposeExpire() {
   command.awaited_keys.assign(awaited_keys_.begin(), awaited_keys_.end());
   awaited_keys_.clear();
   command.lists_records = replica_.cluster_version >= kServedRecipesClusterVersion;
+  command.stalled_collections = deletions_.Stalled(readings.now);
   expire_proposed_ = true;
   auto at_once = std::make_shared<bool>(true);
   log_->Propose(std::move(command),
@@ -195,27 +203,33 @@ void ExpiryHandler::ProposeExpire() {
                   expire_proposed_ = false;
                   // Rejected: the log may know nothing of the clock yet.
                   if (*at_once) return expiring_.Restart();
-                  const bool has_records = result.ok() && !result->due_records.empty();
-                  if (has_records) DeleteRecords(result->due_records);
+                  if (result.ok()) DeleteRecords(result->due_records);
                   if (std::exchange(reads_wait_, false) && replica_.events.on_shards_changed)
                     replica_.events.on_shards_changed();
-                  if (!result.ok() || !result->more || has_records) return;
+                  if (!result.ok() || !result->more) return;
                   // Other requests run before the next deletions.
                   replica_.loop->Post(alive.Bind([this] { Tick(); }));
                 });
   *at_once = false;
 }
 
-// After a deletion without progress, the next regular tick tries again.
-void ExpiryHandler::DeleteRecords(std::vector<DueRecord> records) {
-  if (!replica_.events.on_due_records || std::exchange(deleting_records_, true)) return;
-  // An entry is being applied, so nothing can be proposed in this task.
-  replica_.loop->Post(replica_.lifetime.Bind([this, records = std::move(records)]() mutable {
-    replica_.events.on_due_records(std::move(records), replica_.lifetime.Bind([this](bool deleted) {
-      deleting_records_ = false;
-      if (deleted) replica_.loop->Post(replica_.lifetime.Bind([this] { Tick(); }));
+// After a failure, the next regular tick tries again.
+void ExpiryHandler::DeleteRecords(const std::vector<DueRecord>& records) {
+  std::map<std::string, std::vector<DueRecord>> by_prefix;
+  for (const DueRecord& record : records)
+    by_prefix[std::string(collections::PrefixOfKey(record.key))].push_back(record);
+  for (auto& [prefix, due] : by_prefix) {
+    if (!replica_.events.on_due_records || !deletions_.Begin(prefix, replica_.loop->Now()))
+      continue;
+    auto done = replica_.lifetime.Bind([this, prefix = prefix](bool succeeded) {
+      deletions_.End(prefix, succeeded);
+      if (succeeded) replica_.loop->Post(replica_.lifetime.Bind([this] { Tick(); }));
+    });
+    // An entry is being applied, so nothing can be proposed in this task.
+    replica_.loop->Post(replica_.lifetime.Bind([this, due = std::move(due), done]() mutable {
+      replica_.events.on_due_records(std::move(due), done);
     }));
-  }));
+  }
 }
 
 const std::optional<uint64_t>& ExpiryHandler::NextDue() {

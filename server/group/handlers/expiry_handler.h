@@ -6,6 +6,7 @@
 #include <set>
 
 #include "server/group/handlers/overdue_span.h"
+#include "server/group/handlers/record_deletions.h"
 #include "server/group/replica/replica_state.h"
 #include "server/group/state/expiring_clock.h"
 
@@ -52,7 +53,7 @@ class ExpiryHandler final : public CommandHandler {
   // Returns whether the leader knows the expiry clock's time, which it then has proposed too.
   bool ResumeExpiringClock();
   void ProposeExpire();
-  void DeleteRecords(std::vector<DueRecord> records);
+  void DeleteRecords(const std::vector<DueRecord>& records);
   const std::optional<uint64_t>& NextDue();
   Timestamp NextExpiry();
   Timestamp FirstExpiry();
@@ -63,7 +64,7 @@ class ExpiryHandler final : public CommandHandler {
   ExpiringClock expiring_;
   PeerClocks peer_clocks_;
   bool expire_proposed_ = false;
-  bool deleting_records_ = false;
+  RecordDeletions deletions_;
   bool reads_wait_ = false;
   std::set<std::string> awaited_keys_;
   OverdueSpan overdue_;

@@ -72,8 +72,8 @@ struct GroupEvents {
   // Ten times a second, while this replica leads and has prepared parts or decisions of
   // transactions.
   std::function<void()> on_transactions;
-  // This replica leads, and these keys must be deleted with their index entries. The callback
-  // receives whether any was deleted; the others are reported again.
+  // This replica leads, and these records of one collection must be deleted with their entries. The
+  // callback receives whether that has succeeded. Records that remain are reported again.
   std::function<void(std::vector<DueRecord>, std::function<void(bool)>)> on_due_records;
   // Keys have changed while ChangeLog::Listen was on, or this replica's role has changed.
   std::function<void()> on_changes;

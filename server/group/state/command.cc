@@ -196,7 +196,9 @@ bool DecodeFields(Reader& r, Command* c) {
       if (c->expiring_ms == 0 || !DecodeMarks(r, &c->marks)) return false;
       for (uint64_t left = r.Done() ? 0 : r.Count(); left > 0 && r.ok(); --left)
         c->awaited_keys.emplace_back(r.Bytes());
-      c->lists_records = !r.Done() && r.Byte() == 1;
+      c->lists_records = !r.Done();
+      for (uint64_t left = r.Done() ? 0 : r.Count(); left > 0 && r.ok(); --left)
+        c->stalled_collections.emplace_back(r.Bytes());
       return true;
   }
   return false;
@@ -352,7 +354,8 @@ std::string Encode(const Command& c) {
       EncodeMarks(w, c.marks);
       if (!c.awaited_keys.empty() || c.lists_records) w.Varint(c.awaited_keys.size());
       for (const std::string& key : c.awaited_keys) w.Bytes(key);
-      if (c.lists_records) w.Byte(1);
+      if (c.lists_records) w.Varint(c.stalled_collections.size());
+      for (const std::string& prefix : c.stalled_collections) w.Bytes(prefix);
       break;
   }
   return out;

@@ -171,6 +171,8 @@ struct Command {
   std::vector<std::string> awaited_keys;
   // kExpire, from cluster version 23: keys that may be records are listed instead of deleted.
   bool lists_records = false;
+  // With that: the sorted prefixes of the collections whose due records get later hints.
+  std::vector<std::string> stalled_collections;
 
   // The first key named: holds the outcome that later attempts find. Requires: a write.
   const std::string& PrimaryKey() const;

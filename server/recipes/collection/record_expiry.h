@@ -8,8 +8,8 @@
 
 namespace kvd::served {
 
-// Deletes the first records, as many as fit one transaction, with their index entries. Their
-// collections need not exist.
+// Deletes the first records, as many as fit one transaction, with their index entries. They belong
+// to one collection, which need not exist.
 absl::Status DeleteDueRecords(const Context& context, Transaction& t,
                               const std::vector<shard::DueRecord>& records);
 

@@ -83,6 +83,10 @@ TEST_F(ExpirerTest, ARecordIsListedUntilItIsDeleted) {
     EXPECT_EQ(Get("users/r/ann"), "v");
     EXPECT_EQ(NextDue(), 1'000u);
   }
+  expire.stalled_collections = {"users/"};
+  EXPECT_EQ(replica_.Apply(expire).due_records.size(), 1u);
+  EXPECT_EQ(NextDue(), 3'000u);
+  expire.expiring_ms += 1'000;
   replica_.Apply(Put("users/r/ann", "renewed"));
   EXPECT_TRUE(replica_.Apply(expire).due_records.empty());
   EXPECT_EQ(NextDue(), std::nullopt);

@@ -127,6 +127,8 @@ class RecordWriter : public CollectionClient {
       write->set_action(random().Chance(0.3) ? Request::DELETE : Request::PATCH);
     if (write->action() == Request::PATCH) record.erase(kIndexes[random().Below(3)]);
     if (write->action() != Request::DELETE) write->set_json(record.dump());
+    if (write->action() != Request::DELETE && random().Chance(0.2) && IsUpgraded(world_))
+      write->set_ttl_ms(random().Between(1, 1'000));
     if (random().Chance(0.85)) return Write(item);
     write->mutable_plan();
     Ask(item, [this](const ResponseItem& planned) { Commit(planned.write_record().plan()); });
@@ -152,7 +154,12 @@ class RecordWriter : public CollectionClient {
       same->set_key(read.key());
       read.rows().empty() ? same->set_absent(true) : same->set_value_equals(read.rows(0).value());
     }
-    *item.mutable_batch()->mutable_operations() = plan.writes();
+    // A program may read through the collection, and write the record as a plain key.
+    const bool plain = random().Chance(0.1) && IsUpgraded(world_);
+    for (const v1::BatchOperation& write : plan.writes()) {
+      if (!plain || !KeysOfCollection().entries().Contains(write.key()))
+        *item.mutable_batch()->add_operations() = write;
+    }
     Write(item);
   }
 
