@@ -375,7 +375,7 @@ MUTANTS = [
      "if (!whole) return waiting_.AwaitDisk(request, route);", "(void)whole;",
      "served = attempt.whole() && status.ok();", "served = status.ok();"),
     ("the row cache learns from a read that lacks versions", "server/storage/mvcc/cached_get.cc",
-     "if (Attempt::HasMissed() || !found.ok() ||", "if (!found.ok() ||"),
+     "if (Attempt::HasMissed() || !found.ok())", "if (!found.ok())"),
     ("a scan that lacks versions takes ranges for empty", "server/request/dispatch/scan_page.cc",
      "|| !learns_ || Attempt::HasMissed()) return;", "|| !learns_) return;"),
     ("an entry is applied before its values are there", "server/group/applier.cc",
