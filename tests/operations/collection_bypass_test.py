@@ -161,6 +161,11 @@ class Bypass(unittest.TestCase):
         users.verify(repair=True)
         until(lambda: not reported())
 
+    def test_a_delete_of_the_prefix_warns_of_the_indexes(self) -> None:
+        self.users("emptied")
+        self.assertIn('also deletes the indexes of collection "emptied"',
+                      self.ctl("delete", "--prefix", "emptied/", code=None))
+
     def test_a_delete_at_a_full_quota_leaves_the_mark(self) -> None:
         users = self.users("full")
         self.ctl("quota", "set", "full/", "1MiB")

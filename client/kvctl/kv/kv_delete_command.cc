@@ -68,6 +68,8 @@ void RunDeleteRange(Context& context, const DeleteArgs& args) {
   KeyRange range = RangeOf(context, args);
   AffectedObjects affected(context, range);
   affected.Print();
+  const TouchedCollections collections(range);
+  collections.WarnOfDeletedIndexes(context, range);
   if (args.dry_run)
     return ShowDryRun(context, {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), range))}});
   // Only a transaction covers etcd's keyspace and other keys atomically.
@@ -82,7 +84,7 @@ void RunDeleteRange(Context& context, const DeleteArgs& args) {
   } else {
     std::cout << "OK deleted " << *deleted->keys << "\n";
   }
-  TouchedCollections(range).WarnIfMarked(context);
+  collections.WarnIfMarked(context);
   if (deleted->keys.value_or(1) == 0) return;
   if (deleted->committed == 0) return affected.PrintKeyspaceUndoHint();
   PrintUndoHint(context, range, deleted->committed, deleted->undo_window, deleted->single_change);

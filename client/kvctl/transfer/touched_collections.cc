@@ -36,4 +36,15 @@ void TouchedCollections::WarnIfMarked(Context& context) const {
   }
 }
 
+void TouchedCollections::WarnOfDeletedIndexes(Context& context, const KeyRange& range) const {
+  for (const std::string& prefix : prefixes_) {
+    const collections::Keys keys(prefix);
+    if (!range.Contains(keys.definition())) continue;
+    const auto indexes = Collection(OrFail(context.client()), prefix).Indexes();
+    if (!indexes.ok() || indexes->empty()) continue;
+    std::cerr << "kvctl: warning: this also deletes the indexes of " << keys.Describe()
+              << "; kvctl collection clear keeps them\n";
+  }
+}
+
 }  // namespace kvd::kvctl

@@ -20,6 +20,8 @@ class TouchedCollections {
   // Prints one line on standard error for each marked collection that the user may read. Call it
   // after the change. It reports no error, because the command has succeeded.
   void WarnIfMarked(Context& context) const;
+  // The same for each collection that loses its indexes if the range is deleted. Call it before.
+  void WarnOfDeletedIndexes(Context& context, const KeyRange& range) const;
 
  private:
   std::set<std::string, std::less<>> prefixes_;  // the collections need not exist
