@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/utf8.h"
 
@@ -182,6 +183,7 @@ void AppendPatched(const JsonValue* target, const JsonValue& patch, std::string*
   result->push_back('{');
   const size_t empty = result->size();
   for (const auto& [stored, change] : members) {
+    KVD_CHECK(stored != nullptr || change != nullptr);
     if (change != nullptr && change->is_null()) continue;
     if (result->size() != empty) result->push_back(',');
     result->append((stored != nullptr ? stored : change)->quoted_name).push_back(':');

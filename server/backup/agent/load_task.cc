@@ -140,7 +140,7 @@ absl::StatusOr<bool> LoadTask::BeforeStep() {
   constexpr Duration kRetryTime = std::chrono::seconds(20);
   if (staging_ != nullptr) {
     if (!staging_->outcome) return false;
-    if (const absl::Status status = *staging_->outcome; !status.ok()) {
+    if (absl::Status status = *staging_->outcome; !status.ok()) {
       if (!node::IsTransientStepError(status) || loop_->Now() - staging_->began > kRetryTime)
         return status;
       Stage();

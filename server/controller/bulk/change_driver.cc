@@ -187,7 +187,7 @@ void ChangeDriver::CheckQuotas(bool was_staging) {
 }
 
 void ChangeDriver::Mark(const std::vector<std::string>& prefixes, uint64_t marked_at,
-                        std::function<void(const absl::Status&)> then) {
+                        const std::function<void(const absl::Status&)>& then) {
   if (prefixes.empty() || context_->cluster->identity().version < kServedRecipesClusterVersion)
     return then(absl::OkStatus());
   context_->mark_collections(prefixes, marked_at,

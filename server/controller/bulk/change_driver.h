@@ -74,7 +74,7 @@ class ChangeDriver {
   void CheckQuotas(bool was_staging);
   // Continues with `then`, unless the phase ends first.
   void Mark(const std::vector<std::string>& prefixes, uint64_t marked_at,
-            std::function<void(const absl::Status&)> then);
+            const std::function<void(const absl::Status&)>& then);
   void Probe();
   void Prepare();
   // Returns false, and ends the phase, if the part has lost its rows or refused the step.

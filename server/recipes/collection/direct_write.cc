@@ -115,7 +115,7 @@ class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
 
   absl::Status ReadDefinitions(Transaction& t) {
     auto indexed = ReadIndexed(t, candidates_);
-    if (indexed.ok()) indexed_ = *std::move(indexed);
+    if (indexed.ok()) indexed_ = std::move(*indexed);
     return indexed.status();
   }
 

@@ -45,7 +45,7 @@ class RecordQuery {
     auto range = request_.index().empty() ? keys().records() : RangeOfEntries();
     if (range.ok() && !request_.page_token().empty())
       range = NarrowScanRange(*range, "", request_.page_token(), request_.reverse());
-    if (range.ok()) range_ = *std::move(range);
+    if (range.ok()) range_ = std::move(*range);
     return range.status();
   }
 

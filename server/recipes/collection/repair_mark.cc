@@ -17,6 +17,7 @@ bool HasLiveIndex(const collections::Keys& keys, std::string_view definition) {
 absl::StatusOr<std::vector<bool>> ReadIndexed(Transaction& t,
                                               const std::vector<collections::Keys>& candidates) {
   std::vector<std::string> definition_keys;
+  definition_keys.reserve(candidates.size());
   for (const collections::Keys& keys : candidates) definition_keys.push_back(keys.definition());
   auto definitions = t.MultiGet(definition_keys, Validation::kNone);
   if (!definitions.ok()) return definitions.status();

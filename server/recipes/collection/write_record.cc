@@ -1,6 +1,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/base/check.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -130,6 +131,7 @@ class RecordWrite {
   absl::Status Write(Transaction& t, const collections::Indexes& indexes,
                      Transaction::Value stored) {
     const bool patch = request_.action() == Request::PATCH;
+    KVD_CHECK(!patch || stored != nullptr);
     std::optional<collections::Record> before, patched;
     if (stored != nullptr && (patch || !indexes.empty()))
       before.emplace(request_.id(), stored->value());

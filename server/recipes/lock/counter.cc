@@ -11,7 +11,7 @@ namespace kvd::served {
 namespace {
 
 // By then the cluster's time exceeds the number.
-constexpr uint64_t kCounterTtlMillis = 10 * 60'000;
+constexpr uint64_t kCounterTtlMillis = 600'000;
 
 }  // namespace
 

@@ -129,7 +129,7 @@ void Consumers::OnClaimed(Waiter waiter, const std::shared_ptr<Claim>& claim,
   --claiming_;
   const absl::Status& error = outcome.status;
   if (error.ok() && !claim->abandoned.empty() && !outcome.applied)
-    return RetryAbandoned(std::move(waiter), claim);
+    return RetryAbandoned(waiter, claim);
   // After an earlier attempt was found, this one has claimed nothing.
   const bool as_read = error.ok() && outcome.applied == claim->committed;
   for (uint64_t number : claim->numbers)
@@ -145,7 +145,7 @@ void Consumers::OnClaimed(Waiter waiter, const std::shared_ptr<Claim>& claim,
   Wait(std::move(waiter));
 }
 
-void Consumers::RetryAbandoned(Waiter waiter, const std::shared_ptr<Claim>& claim) {
+void Consumers::RetryAbandoned(const Waiter& waiter, const std::shared_ptr<Claim>& claim) {
   ++retrying_;
   const CallPtr call = waiter.call;
   auto done = AfterMoves(claim->abandoned.size(), [this, waiter, claim](const absl::Status& error) {

@@ -44,7 +44,7 @@ class Consumers : public std::enable_shared_from_this<Consumers> {
   static size_t WantedBy(const Waiter& waiter);
   void ClaimFor(Waiter waiter);
   void OnClaimed(Waiter waiter, const std::shared_ptr<Claim>& claim, const Outcome& outcome);
-  void RetryAbandoned(Waiter waiter, const std::shared_ptr<Claim>& claim);
+  void RetryAbandoned(const Waiter& waiter, const std::shared_ptr<Claim>& claim);
   // Returns the callback of `count` moves. After the last one, `done` gets their first error.
   OutcomeCallback AfterMoves(size_t count, std::function<void(const absl::Status&)> done);
   void PromoteDue();

@@ -106,7 +106,7 @@ void ItemOperations::PlanPush(const CallPtr& call, const Writer& queue) {
   auto position = std::make_shared<std::string>();
   auto choose = [queue, &request, position](Transaction& t) {
     auto chosen = queue->ReservePosition(t, request.delay_ms());
-    if (chosen.ok()) *position = *std::move(chosen);
+    if (chosen.ok()) *position = std::move(*chosen);
     return chosen.status();
   };
   auto put = [call, queue, &request, position](Transaction& t) {
@@ -202,7 +202,7 @@ void ItemOperations::Cancel(const CallPtr& call) {
 }
 
 void ItemOperations::RequeueAbandoned(const CallPtr& take, const std::string& position,
-                                      v1::RetryOptions retry, OutcomeCallback done) {
+                                      const v1::RetryOptions& retry, OutcomeCallback done) {
   const std::string& name = take->request().take().name();
   auto requeue = [queue = WriterOf(name), dead_letters = WriterOf(DeadLetterOf(name, retry)),
                   position, retry](Transaction& t) {
@@ -215,7 +215,7 @@ void ItemOperations::RequeueAbandoned(const CallPtr& take, const std::string& po
 }
 
 void ItemOperations::RetryAbandoned(const CallPtr& take, const std::string& position,
-                                    bool exhausted, OutcomeCallback done) {
+                                    bool exhausted, const OutcomeCallback& done) {
   const v1::TakeRequest& request = take->request().take();
   auto moved = [=, this, &request](const Outcome& outcome) {
     const absl::Status& error = outcome.status;

@@ -23,7 +23,7 @@ class ItemOperations {
   // Moves the item at this position, if it is still abandoned. A refusal by the dead-letter queue
   // postpones the item, and is then reported.
   void RetryAbandoned(const CallPtr& take, const std::string& position, bool exhausted,
-                      OutcomeCallback done);
+                      const OutcomeCallback& done);
   // Moves a delayed item into the queue, unless it is gone.
   void Promote(const CallPtr& take, const std::string& position, OutcomeCallback done);
 
@@ -34,8 +34,8 @@ class ItemOperations {
   void PlanPush(const CallPtr& call, const Writer& queue);
   absl::Status FinishIn(Transaction& t, const v1::FinishRequest& request, const Receipt& receipt,
                         QueueWriter* queue, QueueWriter* dead_letters);
-  void RequeueAbandoned(const CallPtr& take, const std::string& position, v1::RetryOptions retry,
-                        OutcomeCallback done);
+  void RequeueAbandoned(const CallPtr& take, const std::string& position,
+                        const v1::RetryOptions& retry, OutcomeCallback done);
 
   Runner& runner_;
   Registry<QueueWriter> writers_;
