@@ -174,6 +174,7 @@ def test_an_index_of_an_earlier_version_is_used_after_a_repair(db):
         txn.put("old/.collection", json.dumps({"format": 1, "indexes": {"n": index}}))
         txn.put("old/r/unindexed", '{"n": 7}')
     db.transact(write_unmarked)
+    db.delete("old/.needs-repair")
     assert not records.describe().needs_repair
     records.verify()
     assert "run kvctl collection repair" in plan(db, seven)

@@ -4,7 +4,7 @@ from rpc import Caller
 from sites import Site
 from stores import until
 from targets import TargetTest
-from workload import EVERYTHING, KEYSPACES, QUERY, Workload, etcd_caller, read, versions
+from workload import ETCD_LEASE, EVERYTHING, KEYSPACES, QUERY, Workload, etcd_caller, read, versions
 
 KEYS = 2000
 
@@ -79,5 +79,5 @@ class Failover(TargetTest):
         self.assertTrue(lasting(versions(standby)) == lasting(versions(primary)))
         for keyspace in KEYSPACES:
             self.assertEqual(etcd_pairs(standby, keyspace)[1], etcd_pairs(primary, keyspace)[1])
-            etcd_caller(standby, keyspace).call("Lease.LeaseRevoke", ID=7)
+            etcd_caller(standby, keyspace).call("Lease.LeaseRevoke", ID=ETCD_LEASE)
             self.assertEqual([pair for pair in etcd_pairs(standby, keyspace)[1] if pair.lease], [])
