@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "client/kvctl/text/message_json.h"
 #include "client/tools/admin/access_support.h"
+#include "proto/types/error.h"
 
 namespace kvd::kvctl {
 
@@ -13,8 +14,16 @@ void ChangeAccess(const Context& context, const v1::ChangeAccessRequest& change)
                     change.has_set_quota();
   client::AnyStore stores = context.stores();
   OrFail(client::CheckStoreSupports(change, &stores));
-  PrintAccessChange(context, OrFail(stores.Call(&v1::Access::Stub::ChangeAccess, change,
-                                                {repeatable, std::chrono::seconds(8)})));
+  const client::CallOptions options{repeatable, std::chrono::seconds(8)};
+  const auto deadline = stores.Deadline();
+  auto response = stores.Call(&v1::Access::Stub::ChangeAccess, change, options);
+  // A change of the controller's leader, as in a growing cluster, hides the outcome.
+  if (repeatable && IsOutcomeUnknown(response.status()) &&
+      std::chrono::steady_clock::now() < deadline) {
+    auto repeated = stores.Call(&v1::Access::Stub::ChangeAccess, change, options);
+    if (repeated.ok()) response = std::move(repeated);
+  }
+  PrintAccessChange(context, OrFail(std::move(response)));
 }
 
 void PrintAccessChange(const Context& context, const v1::ChangeAccessResponse& response) {
