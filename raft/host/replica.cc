@@ -15,7 +15,7 @@ void Replica::Stop() {
 bool Replica::BeginTurn(std::vector<LogWrite>& writes, InFlightWrite& flight) {
   state_.dirty = false;
   if (state_.installing) return false;
-  Output output = core().TakeOutput(applier_.WantsEntries());
+  Output output = core().TakeOutput(applier_.WantsEntries() && !PostponesApplying());
   AwaitPacing();
   if (auto reply = catch_up_.TakeDelayedReply()) Queue(*std::move(reply));
   for (Message& m : output.messages) Queue(std::move(m));
@@ -28,6 +28,15 @@ bool Replica::BeginTurn(std::vector<LogWrite>& writes, InFlightWrite& flight) {
   for (const SnapshotRequest& request : output.snapshots) outgoing_.Start(request.to);
   applier_.OnOutput(output);
   return true;
+}
+
+// The leader waits for a follower's acknowledgement, but not for its state. The end of the log
+// write starts the next turn.
+bool Replica::PostponesApplying() {
+  const Log& log = core().log();
+  postponed_ =
+      !postponed_ && !core().IsLeader() && log.stable() < log.last_index() && reads_.empty();
+  return postponed_;
 }
 
 void Replica::FinishTurn() {

@@ -61,6 +61,8 @@ class Replica {
  private:
   Replica(HostContext* host, const GroupLog& log, StateMachine* state_machine);
 
+  // Whether committed entries wait for the next turn. It is never true twice in a row.
+  bool PostponesApplying();
   LogWrite Collect(Output& output, InFlightWrite& flight);
   void AwaitPacing();
   // Whether the state machine was not told yet.
@@ -84,6 +86,7 @@ class Replica {
 
   // Where replicas that wrote to this one live.
   std::map<ReplicaId, StoreId> correspondents_;
+  bool postponed_ = false;
   bool led_ = false;
   Term led_term_;
   ReplicaId announced_leader_;  // by StateMachine::OnLeaderKnown; 0 while the leadership changes

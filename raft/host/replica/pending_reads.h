@@ -19,6 +19,7 @@ class PendingReads {
   std::optional<ReadTicket> TryFollowerRead() const;
   void FollowerRead(ReadCallback&& read);
   bool Confirm(const ReadTicket& ticket) const;
+  bool empty() const { return index_reads_.empty() && waiting_reads_.empty(); }
 
   // Handles the reads that the core has confirmed or rejected.
   void OnOutput(const Output& output);
