@@ -31,9 +31,11 @@ bool IsAnswer(uint32_t type) {
   }
 }
 
-bool AsksForAnswer(const internal::v1::MessageBatch& batch) {
-  return std::any_of(batch.messages().begin(), batch.messages().end(),
-                     [](const internal::v1::Message& m) { return !IsAnswer(m.type()); });
+// The response to entries waits for their sync.
+bool IsAnsweredInTurn(const internal::v1::MessageBatch& batch) {
+  return std::ranges::any_of(batch.messages(), [](const internal::v1::Message& m) {
+    return !IsAnswer(m.type()) && m.entries().empty();
+  });
 }
 
 }  // namespace
@@ -140,21 +142,21 @@ void MessageLink::OnRead(bool ok) {
   NoteReceived(incoming_.received());
   expected_bytes_ = incoming_.next_bytes();
   bool more = loop_->Now() - read_began_ < kAtOnce || Unanswered() > 0;
-  bool asked = AsksForAnswer(incoming_);
+  bool in_turn = IsAnsweredInTurn(incoming_);
   why = Take(&incoming_);
   if (!why.empty()) return End(std::move(why));
   if (!open_) return EndIfIdle();
   if (more || put_off_no_read_) return Read();
-  ReadWhenAnswered(asked);
+  ReadWhenAnswered(in_turn);
 }
 
-void MessageLink::ReadWhenAnswered(bool asked) {
+void MessageLink::ReadWhenAnswered(bool in_turn) {
   put_off_ = shared_from_this();
   auto read = [link = weak_from_this()] {
     auto self = link.lock();
     if (self != nullptr && self->put_off_ != nullptr) self->Read();
   };
-  if (asked) {
+  if (in_turn) {
     loop_->Post(read);  // behind the turn, which the messages have asked for
   } else {
     latest_read_ = loop_->After(kPutOffMax, read);

@@ -79,7 +79,7 @@ class MessageLink : public std::enable_shared_from_this<MessageLink> {
  private:
   void Read();
   void OnRead(bool ok);
-  void ReadWhenAnswered(bool asked);
+  void ReadWhenAnswered(bool in_turn);
   void Write();
   void OnWritten(bool ok);
   void NoteReceived(uint64_t received);
