@@ -35,8 +35,9 @@ def move(world, boundary, group, wait):
 def cancel_move(world, boundary, group):
     """The move may be over, or too far advanced to be cancelled."""
     move(world, boundary, group, wait=False)
-    world.shell.assign("op", "kvctl -o json op list --all |"
-                       " jq '[.operations[].operation_id | tonumber] | max'")
+    # Bulk changes have ranges. Those of a continuous job disappear when they end.
+    world.shell.assign("op", "kvctl -o json op list --all | jq '[.operations[]"
+                       " | select(.ranges | length == 0).operation_id | tonumber] | max'")
     world.kvctl("op", "cancel", world.variable("op"), codes=DONE_OR_REFUSED)
     world.kvctl("op", "show", world.variable("op"))
 
