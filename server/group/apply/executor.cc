@@ -479,7 +479,11 @@ void Executor::PutVersion(const std::string& key, Timestamp timestamp,
                       version.kind == VersionKind::kTombstone);
   // No read sees an outcome.
   if (version.kind != VersionKind::kOutcome) {
-    rows_->Replace(key, timestamp, encoded, caches);
+    if (version.kind == VersionKind::kTombstone) {
+      rows_->Remove(key);
+    } else {
+      rows_->Replace(key, timestamp, encoded, caches);
+    }
     recent_->changes().Note(key, timestamp, encoded);
   } else {
     recent_->outcomes().Note(key, timestamp, encoded);

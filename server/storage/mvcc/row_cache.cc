@@ -89,6 +89,11 @@ void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_vi
   version.copy(DataOf(row) + key.size(), version.size());
 }
 
+void RowCache::Remove(std::string_view key) {
+  if (auto found = rows_.empty() ? index_.end() : index_.find(key); found != index_.end())
+    Erase(*found);
+}
+
 void RowCache::Clear() {
   empty_ranges_.Clear();
   ClearRows();

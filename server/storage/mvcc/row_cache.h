@@ -56,10 +56,12 @@ class RowCache {
   void Insert(std::string_view key, Timestamp timestamp, std::string_view version);
 
   // A newer version is written: it takes the place of the key's row, if there is one. Every write
-  // of a value comes here, or Clear() follows. With `adds`, a small row is also added if that
-  // evicts no other.
+  // of a value comes here or to Remove, or Clear() follows. With `adds`, a small row is also added
+  // if that evicts no other.
   void Replace(std::string_view key, Timestamp timestamp, std::string_view version,
                bool adds = false);
+  // The key is deleted. Its row is removed, because most deleted keys are not read again.
+  void Remove(std::string_view key);
 
   void Clear();
   // From now on it holds at most so many.

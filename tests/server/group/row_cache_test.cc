@@ -113,14 +113,14 @@ TEST(GroupRowCache, FollowsEveryKindOfWrite) {
   r.Write(Op(Operation::Type::kAppend, "k", "+"));
   EXPECT_EQ(r.Hit("k"), "two+");
   r.Write(Op(Operation::Type::kDelete, "k"));
-  EXPECT_EQ(r.Hit("k"), "-");
+  EXPECT_EQ(r.Miss("k"), "-");
   r.Put("k", "three");
   EXPECT_EQ(r.Hit("k"), "three");
   Command range;
   range.kind = CommandKind::kDeleteRange;
   range.range = {"a", "z"};
   ASSERT_TRUE(r.Apply({range}).ok());
-  EXPECT_EQ(r.Hit("k"), "-");
+  EXPECT_EQ(r.Miss("k"), "-");
   Operation increment = Op(Operation::Type::kIncrement, "k");
   increment.delta = 3;
   r.Write(increment);
@@ -146,14 +146,14 @@ TEST(GroupRowCache, FollowsWritesOfOneBatch) {
   EXPECT_EQ(r.Hit("k"), "2");
 }
 
-TEST(GroupRowCache, AbsentAndDeletedKeysAreKept) {
+TEST(GroupRowCache, AbsentKeysAreKeptAndDeletedKeysAreRemoved) {
   Replica r;
   EXPECT_EQ(r.Miss("k"), "-");
   EXPECT_EQ(r.Hit("k"), "-");
   r.Put("k", "one");
   EXPECT_EQ(r.Hit("k"), "one");
-  // What a write looks at is kept too.
   r.Write(Op(Operation::Type::kDelete, "k"));
+  EXPECT_EQ(r.Miss("k"), "-");
   EXPECT_EQ(r.Hit("k"), "-");
 }
 
