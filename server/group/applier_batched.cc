@@ -38,6 +38,11 @@ class RowPrefetcher {
   size_t count_ = 0;
 };
 
+void RemovePrechecks(Command* write) {
+  for (Condition& condition : write->conditions) condition.prechecked = false;
+  for (Operation& op : write->operations) op.prechecked = false;
+}
+
 }  // namespace
 
 absl::Status Applier::ApplyBatched(const raft::ApplyItem& item,
@@ -75,6 +80,7 @@ absl::Status Applier::ListPlans(const raft::Entry& entry,
     PrefetchBytes(rest.data(), std::min<size_t>(rest.size(), 1024));
     if (!TakeBatched(&rest, &write)) return DecodeCommandAt(entry.data, position).status();
     write.timestamp = timestamp = std::max(write.timestamp, timestamp + 1);
+    if (replica_.options.ignores_prechecks) RemovePrechecks(&write);
     rows.Add(write);
     if (!handlers_->writes.Reads(write)) continue;
     reads_unwritten = reads_unwritten || replica_.touched.MayHaveKeyOf(write);

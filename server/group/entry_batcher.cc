@@ -24,7 +24,9 @@ size_t KeysRead(const Command& command) {
     }
     return count;
   };
-  return command.conditions.size() + std::max(reads(command.operations), reads(command.otherwise));
+  const auto tested =
+      static_cast<size_t>(std::ranges::count(command.conditions, false, &Condition::prechecked));
+  return tested + std::max(reads(command.operations), reads(command.otherwise));
 }
 
 }  // namespace

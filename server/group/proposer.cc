@@ -95,13 +95,16 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   if (command.kind == CommandKind::kDeleteRange &&
       replica_.cluster_version >= kAccessClusterVersion)
     command.limit_bytes = kDeletedBytesMax;
-  Append(command, std::move(callback));
+  Append(std::move(command), std::move(callback));
 }
 
-void Proposer::Append(const Command& command, CommandCallback callback) {
+void Proposer::Append(Command&& command, CommandCallback callback) {
   if (absl::Status allowed = CheckRole(command, &callback); !allowed.ok())
     return callback(std::move(allowed));
   bool batched = batches_ && EntryBatcher::Accepts(command);
+  if (batched && replica_.cluster_version >= kServedRecipesClusterVersion &&
+      handlers_->writes.Reads(command))
+    prechecker_.Mark(&command);
   std::string encoded = batched ? EncodeBatched(command) : Encode(command);
   // A staged row is written once more, when it becomes a version: that write cannot be rejected.
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
@@ -118,7 +121,7 @@ void Proposer::Append(const Command& command, CommandCallback callback) {
   absl::Status accepted =
       replica_.host->Propose(replica_.group, std::move(encoded), &proposal, batching);
   if (accepted.ok() && batched) batcher_.Add(command, batching);
-  if (accepted.ok()) return;
+  if (accepted.ok()) return prechecker_.NoteProposed(command);
   if (absl::IsUnavailable(accepted)) {
     accepted = replica_.NotLeader();
   }

@@ -6,6 +6,7 @@
 
 #include "server/group/entry_batcher.h"
 #include "server/group/handlers/handlers.h"
+#include "server/group/prechecker.h"
 #include "server/group/range_reader.h"
 #include "server/group/replica/timestamps.h"
 
@@ -15,13 +16,14 @@ class Proposer final : public CommandSink {
  public:
   // `on_awaiting_clock` is called when a command is queued until the expiry clock is known: call
   // ProposeQueued periodically then.
-  Proposer(const ReplicaState* replica, Timestamps* timestamps, Handlers* handlers,
+  Proposer(ReplicaState* replica, Timestamps* timestamps, Handlers* handlers,
            std::function<void()> on_awaiting_clock)
       : replica_(*replica),
         timestamps_(timestamps),
         handlers_(handlers),
         on_awaiting_clock_(std::move(on_awaiting_clock)),
-        ranges_(replica, this) {}
+        ranges_(replica, this),
+        prechecker_(replica) {}
 
   void Submit(Command command, CommandCallback callback) override;
   void Propose(Command&& command, CommandCallback callback) override;
@@ -44,7 +46,7 @@ class Proposer final : public CommandSink {
     CommandCallback callback;
   };
 
-  void Append(const Command& command, CommandCallback callback);
+  void Append(Command&& command, CommandCallback callback);
   void Enqueue(Command&& command, CommandCallback callback);
   void SubmitResolve(Command&& command, CommandCallback callback);
   // Refuses writes unless the cluster is a primary. A fence is tracked through its callback.
@@ -56,6 +58,7 @@ class Proposer final : public CommandSink {
   Handlers* const handlers_;  // constructed after the proposer
   const std::function<void()> on_awaiting_clock_;
   RangeReader ranges_;
+  Prechecker prechecker_;
   Timestamp last_assigned_;
   std::weak_ptr<bool> fence_;  // expired unless a read-only role is proposed and not yet applied
   bool batches_ = false;

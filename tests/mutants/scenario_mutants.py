@@ -20,6 +20,10 @@ SCENARIO_MUTANTS = {
          ", NumberAt(t.ReadTimestamp(counter_))}", "}"),
     ],
     "queue_world_test": [
+        ("precheck: the writes of unapplied entries are ignored", "server/group/prechecker.cc",
+         "older_.keys.MayHave(key) || newer_.keys.MayHave(key)", "false"),
+        ("precheck: unapplied steps of transactions and undos are ignored",
+         "server/group/prechecker.cc", "return unknown_upto_ <= applied;", "return true;"),
         ("queue: a retried take claims further items", "server/recipes/queue/consumers.cc",
          "      call, IdempotenceOfTake(queue_, call),\n", "      call, {},\n"),
         ("queue: a worker removes an item that has been replaced",

@@ -43,6 +43,20 @@ Timestamp PutTimestampOf(const StoredVersion& stored) {
 
 }  // namespace
 
+bool Satisfies(const std::optional<StoredVersion>& found, const Condition& condition) {
+  switch (condition.test) {
+    case Condition::Test::kValueEquals: return found && found->version.value == condition.value;
+    case Condition::Test::kVersionEquals: return found && found->timestamp == condition.version;
+    case Condition::Test::kAbsent: return !found;
+    case Condition::Test::kPresent: return found.has_value();
+    case Condition::Test::kPutVersionEquals:
+      return found && PutTimestampOf(*found) == condition.version;
+    case Condition::Test::kUnchanged:
+    case Condition::Test::kChanged: break;
+  }
+  return false;
+}
+
 std::string Executor::Outcome::Encode() const {
   std::string out;
   Writer w(&out);
@@ -286,24 +300,14 @@ absl::StatusOr<bool> Executor::Holds(const Condition& condition, Timestamp at,
   }
   auto found = Get(condition.key, at);
   if (!found.ok()) return found.status();
-  bool exists = found->has_value();
-  *current = exists ? (*found)->timestamp : Timestamp();
-  switch (condition.test) {
-    case Condition::Test::kValueEquals: return exists && (*found)->version.value == condition.value;
-    case Condition::Test::kVersionEquals: return exists && *current == condition.version;
-    case Condition::Test::kAbsent: return !exists;
-    case Condition::Test::kPresent: return exists;
-    case Condition::Test::kPutVersionEquals:
-      return exists && PutTimestampOf(**found) == condition.version;
-    case Condition::Test::kUnchanged:
-    case Condition::Test::kChanged: break;
-  }
-  return false;
+  *current = found->has_value() ? (*found)->timestamp : Timestamp();
+  return Satisfies(*found, condition);
 }
 
 absl::Status Executor::Evaluate(const Command& command, Timestamp timestamp,
                                 Outcome* outcome) const {
   for (size_t i = 0; i < command.conditions.size() && !outcome->otherwise; ++i) {
+    if (command.conditions[i].prechecked) continue;
     auto holds = Holds(command.conditions[i], timestamp, &outcome->current_version);
     if (!holds.ok()) return holds.status();
     if (*holds) continue;
@@ -345,6 +349,12 @@ absl::StatusOr<WriteFailure> Executor::Plan(const Command& command, const Operat
   if (put) {
     plan.given = &op.value;
     plan.crc32c = op.ordered ? ValueChecksum(plan.key, op.value) : op.crc32c;
+  }
+  if (op.prechecked) {
+    result->existed = true;
+    plan.kind = VersionKind::kTombstone;
+    planned->push_back(std::move(plan));
+    return WriteFailure::kNone;
   }
   if (!op.reads()) {
     plan.expiry = ExpiryFor(command, op.ttl_ms, timestamp);

@@ -16,6 +16,9 @@
 
 namespace kvd::shard {
 
+// Whether a key's live version, or its absence, satisfies a condition that is not on a range.
+bool Satisfies(const std::optional<storage::StoredVersion>& found, const Condition& condition);
+
 class Executor {
  public:
   // Writes go to `batch`, and are noted in `rows`, `recent`, and `load` and `usage` unless null;

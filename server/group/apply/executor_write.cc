@@ -1,4 +1,5 @@
 // Writes whose keys all belong to this group.
+#include <algorithm>
 #include <utility>
 
 #include "proto/foundation/base/check.h"
@@ -55,14 +56,22 @@ CommandResult Executor::CommitWrite(const Command& command, Timestamp timestamp,
 }
 
 CommandResult Executor::WriteBlind(const Command& command, Timestamp timestamp) {
-  KVD_CHECK(command.conditions.empty() && !command.operations.empty() && !meta_->etcd.open());
+  KVD_CHECK(std::ranges::all_of(command.conditions, &Condition::prechecked));
+  KVD_CHECK(!command.operations.empty() && !meta_->etcd.open());
   CommandResult result{.status = CheckOwner(command)};
   result.status.Update(CheckSession(command));
   result.status.Update(CheckLocks(command));
   if (!result.status.ok()) return result;
   if (command.writer) writers_->Note(command.writer, timestamp);
+  result.items.reserve(command.operations.size());
   for (const Operation& op : command.operations) {
     KVD_CHECK(!op.reads());
+    result.items.push_back({.existed = op.prechecked});
+    if (op.prechecked) {
+      PutVersion(op.key, timestamp,
+                 {.kind = storage::VersionKind::kTombstone, .writer = command.writer});
+      continue;
+    }
     storage::Version version;
     version.writer = command.writer;
     version.expiry = ExpiryFor(command, op.ttl_ms, timestamp);
@@ -72,8 +81,12 @@ CommandResult Executor::WriteBlind(const Command& command, Timestamp timestamp) 
     // Only a leader measures its load, and most reads go there.
     PutVersion(op.key, timestamp, version, /*caches=*/load_ != nullptr);
   }
+  if (command.writer && !command.conditions.empty() &&
+      std::ranges::count(command.operations, command.PrimaryKey(), &Operation::key) == 0) {
+    PutVersion(command.PrimaryKey(), timestamp,
+               {.kind = storage::VersionKind::kOutcome, .writer = command.writer});
+  }
   result.version = timestamp;
-  result.items.resize(command.operations.size());
   return result;
 }
 

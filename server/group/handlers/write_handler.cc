@@ -1,5 +1,7 @@
 #include "server/group/handlers/write_handler.h"
 
+#include <algorithm>
+
 namespace kvd::shard {
 
 absl::StatusOr<CommandResult> WriteHandler::Execute(const Command& command,
@@ -13,8 +15,8 @@ absl::StatusOr<CommandResult> WriteHandler::Execute(const Command& command,
 bool WriteHandler::Reads(const Command& command) const {
   if (command.kind == CommandKind::kDeleteRange) return true;
   // A write without operations may have to leave an outcome, so it is not blind either.
-  if (!command.conditions.empty() || command.operations.empty() || replica_.meta.etcd.open())
-    return true;
+  if (command.operations.empty() || replica_.meta.etcd.open()) return true;
+  if (!std::ranges::all_of(command.conditions, &Condition::prechecked)) return true;
   for (const Operation& op : command.operations) {
     if (op.reads() || op.ordered) return true;
   }

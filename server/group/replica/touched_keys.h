@@ -30,14 +30,15 @@ class TouchedKeys {
       }
     }
   }
+  bool MayHave(std::string_view key) const {
+    return any_ || places_.test(PlaceOf(key)) ||
+           (placeholders_ && places_.test(PlaceOf(PlaceholderOf(key))));
+  }
   bool MayHaveKeyOf(const Command& command) const {
     if (any_) return true;
     bool has = false;
     for (const Condition& condition : command.conditions) has = has || condition.on_range();
-    auto test = [&](std::string_view key) {
-      has = has || places_.test(PlaceOf(key)) ||
-            (placeholders_ && places_.test(PlaceOf(PlaceholderOf(key))));
-    };
+    auto test = [&](std::string_view key) { has = has || MayHave(key); };
     return !ForEachKey(command, test) || has;
   }
   void Clear() {
@@ -46,7 +47,7 @@ class TouchedKeys {
   }
 
  private:
-  static constexpr size_t kPlaces = 4096;
+  static constexpr size_t kPlaces = 16384;
 
   // The same in every process: a batch's end is where a simulated store may crash.
   static size_t PlaceOf(std::string_view key) {

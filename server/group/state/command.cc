@@ -23,10 +23,13 @@ constexpr uint8_t kFormat = 1;
 constexpr uint8_t kFormatWithExpiring = 2;
 constexpr uint8_t kFormatBatched = 3;
 // Flags beside an operation's type.
+constexpr uint8_t kPrecheckedDelete = 0x08;
 constexpr uint8_t kExpiringIncrement = 0x10;
 constexpr uint8_t kOrderedPut = 0x20;
 constexpr uint8_t kKeepsLifetime = 0x40;
 constexpr uint8_t kLeased = 0x80;
+// The flag beside a condition's test.
+constexpr uint8_t kPrecheckedCondition = 0x80;
 
 bool HasVersion(const Condition& c) {
   return c.test == Condition::Test::kVersionEquals ||
@@ -39,7 +42,8 @@ void EncodeOperations(Writer& w, const std::vector<Operation>& operations) {
     w.Byte(static_cast<uint8_t>(static_cast<uint8_t>(op.type) |
                                 (op.keeps_lifetime ? kKeepsLifetime : 0) |
                                 (op.leased ? kLeased : 0) | (op.ordered ? kOrderedPut : 0) |
-                                (op.is_expiring_increment() ? kExpiringIncrement : 0)));
+                                (op.is_expiring_increment() ? kExpiringIncrement : 0) |
+                                (op.prechecked ? kPrecheckedDelete : 0)));
     w.Bytes(op.key);
     switch (op.type) {
       case Operation::Type::kPut:
@@ -70,7 +74,8 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
     op.leased = (type & kLeased) != 0;
     op.ordered = (type & kOrderedPut) != 0;
     const bool expiring = (type & kExpiringIncrement) != 0;
-    op.type = static_cast<Operation::Type>(type & (kExpiringIncrement - 1));
+    op.prechecked = (type & kPrecheckedDelete) != 0;
+    op.type = static_cast<Operation::Type>(type & (kPrecheckedDelete - 1));
     op.key = r.Bytes();
     op.value.clear();
     op.crc32c = 0;
@@ -93,6 +98,7 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
       default: return false;
     }
     if (expiring != op.is_expiring_increment()) return false;
+    if (op.prechecked && (op.type != Operation::Type::kDelete || op.ordered)) return false;
     if (op.ordered && (op.reads() || !IsOrderedPlaceholder(op.key))) return false;
   }
   return r.ok();
@@ -101,7 +107,8 @@ bool DecodeOperations(Reader& r, std::vector<Operation>* out) {
 void EncodeConditions(Writer& w, const std::vector<Condition>& conditions) {
   w.Varint(conditions.size());
   for (const Condition& c : conditions) {
-    w.Byte(static_cast<uint8_t>(c.test));
+    w.Byte(static_cast<uint8_t>(static_cast<uint8_t>(c.test) |
+                                (c.prechecked ? kPrecheckedCondition : 0)));
     w.Bytes(c.key);
     if (c.test == Condition::Test::kValueEquals) w.Bytes(c.value);
     if (HasVersion(c)) w.Fixed64(c.version.value());
@@ -112,14 +119,17 @@ void EncodeConditions(Writer& w, const std::vector<Condition>& conditions) {
 bool DecodeConditions(Reader& r, std::vector<Condition>* out) {
   uint64_t count = r.Count();
   if (count > kConditionsMax) return false;
-  out->clear();
   out->resize(count);
   for (Condition& c : *out) {
-    c.test = static_cast<Condition::Test>(r.Byte());
+    const uint8_t test = r.Byte();
+    c.prechecked = (test & kPrecheckedCondition) != 0;
+    c.test = static_cast<Condition::Test>(test & (kPrecheckedCondition - 1));
     if (c.test < Condition::Test::kValueEquals || c.test > Condition::Test::kChanged) return false;
     c.key = r.Bytes();
+    c.value.clear();
+    c.end.clear();
     if (c.test == Condition::Test::kValueEquals) c.value = r.Bytes();
-    if (HasVersion(c)) c.version = Timestamp(r.Fixed64());
+    c.version = HasVersion(c) ? Timestamp(r.Fixed64()) : Timestamp();
     if (c.on_range()) c.end = r.Bytes();
   }
   return r.ok();

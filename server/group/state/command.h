@@ -11,7 +11,9 @@
 //                            [listing: from cluster version 8]]
 //   listing = timestamp (8 B) end (bytes) count (varint) { key (bytes) }
 //   type of an operation = 1 B: Operation::Type; from cluster version 8 on, bit 6 keeps_lifetime,
-//                          bit 7 leased; from 21 on, bit 5 ordered, bit 4 an increment's TTL
+//                          bit 7 leased; from 21 on, bit 5 ordered, bit 4 an increment's TTL;
+//                          from 23 on, bit 3 prechecked
+//   test of a condition = 1 B: Condition::Test; from cluster version 23 on, bit 7 prechecked
 //   fields of kVerify = the verification's id (8 B big-endian)
 //   fields of kMachine = what the machine is told, to the end
 //   fields of kShard = shard_codec.h
@@ -79,6 +81,8 @@ struct Condition {
   std::string value;  // kValueEquals
   Timestamp version;  // kVersionEquals, kPutVersionEquals, kUnchanged
   std::string end;    // kUnchanged
+  // The leader has found that it will hold when the command is applied (prechecker.h).
+  bool prechecked = false;
 
   // The keys that it depends on.
   bool on_range() const { return test == Test::kUnchanged || test == Test::kChanged; }
@@ -106,11 +110,13 @@ struct Operation {
   bool keeps_lifetime = false;
   bool leased = false;   // kPut: the write attaches a lease. From cluster version 8 on
   bool ordered = false;  // kPut: the key is a placeholder (ordered_key.h)
+  // kDelete: the leader has found that the key will exist when the command is applied.
+  bool prechecked = false;
 
   bool changes_ttl() const { return type == Type::kSetTtl || type == Type::kExtendTtl; }
   bool is_expiring_increment() const { return type == Type::kIncrement && ttl_ms != 0; }
   // Whether its effect depends on the key's current version.
-  bool reads() const { return type != Type::kPut || keeps_lifetime; }
+  bool reads() const { return type == Type::kPut ? keeps_lifetime : !prechecked; }
 };
 
 // The keys that the leader found live in the first part of a range delete. Replicas delete these,

@@ -104,6 +104,7 @@ absl::Status TakeOrderedPut(v1::BatchOperation::OrderedPut* put, std::string* ke
 
 absl::Status TakeConditions(google::protobuf::RepeatedPtrField<v1::Condition>* from,
                             std::vector<shard::Condition>* to) {
+  to->reserve(static_cast<size_t>(from->size()));
   for (v1::Condition& in : *from) {
     shard::Condition& out = to->emplace_back();
     out.key = std::move(*in.mutable_key());
@@ -138,6 +139,7 @@ absl::Status TakeConditions(google::protobuf::RepeatedPtrField<v1::Condition>* f
 
 absl::Status TakeOperations(google::protobuf::RepeatedPtrField<v1::BatchOperation>* from,
                             std::vector<Operation>* to) {
+  to->reserve(static_cast<size_t>(from->size()));
   for (v1::BatchOperation& in : *from) {
     Operation* out = &to->emplace_back();
     absl::Status status;

@@ -125,6 +125,38 @@ TEST(BatchedEntry, GivesEachWriteItsOwnEtcdRevision) {
   EXPECT_GT(batched.group->meta().etcd.revision, 1000);
 }
 
+// Marks some of the conditions that hold on the replica, and some deletes of its live keys.
+void Precheck(const Replica& replica, Random& random, Command* write) {
+  auto find = [&](const std::string& key) {
+    return replica.group->reader().Get(key, kTimestampMax).value();
+  };
+  for (Condition& condition : write->conditions)
+    condition.prechecked = Satisfies(find(condition.key), condition) && random.Chance(0.9);
+  for (Operation& op : write->operations)
+    op.prechecked = op.type == Operation::Type::kDelete && find(op.key) && random.Chance(0.9);
+}
+
+TEST(BatchedEntry, PrechecksChangeNeitherResultsNorEffects) {
+  for (int64_t etcd_revision : {0, 1}) {
+    Replica trusting, checking;
+    for (Replica* replica : {&trusting, &checking})
+      const_cast<GroupMeta&>(replica->group->meta()).etcd.revision = etcd_revision;
+    Random random(1);
+    size_t marked = 0;
+    for (uint64_t round = 1; round <= 40; ++round) {
+      for (Command& write : RandomWrites(random, ClientId(round), checking.now())) {
+        const std::string plain = EncodeBatched(write);
+        Precheck(trusting, random, &write);
+        marked += EncodeBatched(write) != plain ? 1 : 0;
+        ASSERT_EQ(VisibleFields(ApplyTogether(trusting, {EncodeBatched(write)}).at(0)),
+                  VisibleFields(ApplyTogether(checking, {plain}).at(0)));
+      }
+      ASSERT_TRUE(trusting.engine.contents() == checking.engine.contents());
+    }
+    EXPECT_GT(marked, 300u);
+  }
+}
+
 // A command that reads or writes keys. `prepared` has the runs that hold locks, with a key of each.
 Command RandomCommand(Random& random, Timestamp now,
                       const std::map<uint64_t, std::string>& prepared) {

@@ -14,24 +14,6 @@ namespace {
 // The busiest of thousands of seeds come to a quarter of it.
 constexpr uint64_t kEventsPerSecondMax = 50'000;
 
-uint32_t CrcOf(const shard::CommandResult& r) {
-  std::string bytes;
-  Writer w(&bytes);
-  w.Varint(static_cast<uint64_t>(r.status.code()));
-  w.Varint(r.applied_at);
-  w.Byte(r.conditions_held);
-  w.Varint(r.version);
-  w.Varint(r.current_version);
-  w.Varint(r.deleted);
-  w.Bytes(r.resume_key);
-  for (const auto& item : r.items) {
-    w.Byte(item.existed);
-    w.SignedVarint(item.counter);
-    w.Varint(item.length);
-  }
-  return Crc32c(bytes);
-}
-
 // The key's newest version that is no outcome; at the end if there is none. Nothing, if something
 // of the key has decayed: then a row may well be what the engine can't give any more.
 std::optional<storage::MemoryEngine::Map::const_iterator> NewestOf(
@@ -87,6 +69,24 @@ void CheckRow(const SimStore& store, const shard::DataGroup& group,
 }
 
 }  // namespace
+
+uint32_t ResultChecksum(const shard::CommandResult& r) {
+  std::string bytes;
+  Writer w(&bytes);
+  w.Varint(static_cast<uint64_t>(r.status.code()));
+  w.Varint(r.applied_at);
+  w.Byte(r.conditions_held);
+  w.Varint(r.version);
+  w.Varint(r.current_version);
+  w.Varint(r.deleted);
+  w.Bytes(r.resume_key);
+  for (const auto& item : r.items) {
+    w.Byte(item.existed);
+    w.SignedVarint(item.counter);
+    w.Varint(item.length);
+  }
+  return Crc32c(bytes);
+}
 
 void Invariants::AfterTurn(SimStore& store) {
   const raft::Core& core = store.core();
@@ -161,7 +161,7 @@ void Invariants::Applied(SimStore& store, const raft::Entry& entry,
   KVD_CHECK_MSG(it->second.term == mine.term && it->second.data_crc == mine.data_crc,
                 absl::StrCat("store ", store.id().value(), " applies another entry at ",
                              entry.index.value()));
-  uint32_t crc = CrcOf(result);
+  uint32_t crc = ResultChecksum(result);
   KVD_CHECK_MSG(
       it->second.result_crcs.emplace(result.position, crc).first->second == crc,
       absl::StrCat("store ", store.id().value(), " gets another result at ", entry.index.value()));

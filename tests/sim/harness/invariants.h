@@ -9,6 +9,9 @@
 
 namespace kvd::sim {
 
+// Covers the fields of a result on which all replicas must agree.
+uint32_t ResultChecksum(const shard::CommandResult& r);
+
 class Invariants {
  public:
   explicit Invariants(uint64_t seed) : read_random_(seed) {}

@@ -4,6 +4,7 @@
 #include "proto/foundation/base/check.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "tests/sim/harness/invariants.h"
 
 namespace kvd::sim {
 
@@ -15,6 +16,14 @@ void ShardOracle::Applied(GroupId group, const raft::Entry& entry,
   KVD_CHECK_MSG(known->second == checksum,
                 absl::StrCat("two replicas of group ", group.value(),
                              " apply different entries at ", entry.index.value()));
+  if (entry.type == raft::EntryType::kCommand && shard::IsBatched(entry.data)) {
+    checksum = ResultChecksum(result);
+    KVD_CHECK_MSG(
+        seen.results.try_emplace({entry.index, result.position}, checksum).first->second ==
+            checksum,
+        absl::StrCat("two replicas of group ", group.value(), " get different results at ",
+                     entry.index.value()));
+  }
   // What a state that came as a snapshot reflects was applied elsewhere before.
   if (!fresh) return;
   KVD_CHECK(entry.index > seen.applied);

@@ -36,6 +36,7 @@ class ShardOracle {
   struct Seen {
     Index applied;
     std::map<Index, uint32_t> checksums;
+    std::map<std::pair<Index, uint32_t>, uint32_t> results;  // of batched writes, by position
   };
   std::map<GroupId, Seen> seen_;
   std::map<GroupId, shard::ShardTable> tables_;

@@ -14,6 +14,8 @@ NodeStore& World::MakeStore(StoreId id, const std::string& address, uint64_t non
   if (clocks_beyond_bound_)
     options.clock_rate = 0.6 + static_cast<double>(random.Below(1000)) / 1000;
   options.wall_offset_ms = static_cast<int64_t>(random.Below(2000)) - 1000;
+  // The oracle compares the results of replicas that trust the leader and of those that do not.
+  options.group.ignores_prechecks = id.value() % 2 == 0;
   options.node.address = address;
   options.node.nonce = nonce;
   auto& store = stores_[id] = std::make_unique<NodeStore>(&scheduler_, &network_, id, options);
