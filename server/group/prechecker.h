@@ -5,6 +5,9 @@
 // that none of the unapplied ones writes therefore has its present version then.
 #pragma once
 
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
 #include "server/group/replica/replica_state.h"
 
 namespace kvd::shard {
@@ -21,23 +24,18 @@ class Prechecker {
   void NoteProposed(const Command& command);
 
  private:
-  struct Writes {
-    TouchedKeys keys;
-    Index last;  // the entry of the newest one; 0: there is none
-  };
-
   // The index of the log's last entry, even if that is still open.
   Index LastIndex() const;
-  // Returns whether `older_` and `newer_` have all keys that unapplied entries write.
-  bool KnowsUnapplied();
+  bool HasUnappliedWrite(std::string_view key) const;
 
   ReplicaState& replica_;
-  Term term_;
-  // The last entry that may write keys which it does not name, or was not proposed here.
+  Term term_;  // of the last call of Mark. No proposal is recorded before the first one
+  // The last entry that may write keys which it does not name, or that was not recorded.
   Index unknown_upto_;
-  // Two sets, so that one can be cleared while later writes are unapplied.
-  Writes older_;
-  Writes newer_;
+  Index ordered_upto_;  // the last entry with an ordered put
+  // The last entry that writes a key, by the key's checksum. Applied ones are removed in bulk.
+  absl::flat_hash_map<uint32_t, Index> writers_;
+  size_t prune_at_ = 0;  // the size of `writers_` at which that happens
 };
 
 }  // namespace kvd::shard

@@ -21,9 +21,9 @@ SCENARIO_MUTANTS = {
     ],
     "queue_world_test": [
         ("precheck: the writes of unapplied entries are ignored", "server/group/prechecker.cc",
-         "older_.keys.MayHave(key) || newer_.keys.MayHave(key)", "false"),
+         "if (HasUnappliedWrite(key))", "if (false)"),
         ("precheck: unapplied steps of transactions and undos are ignored",
-         "server/group/prechecker.cc", "return unknown_upto_ <= applied;", "return true;"),
+         "server/group/prechecker.cc", " || unknown_upto_ > replica_.meta.applied.index", ""),
         ("queue: a retried take claims further items", "server/recipes/queue/consumers.cc",
          "      call, IdempotenceOfTake(queue_, call),\n", "      call, {},\n"),
         ("queue: a worker removes an item that has been replaced",

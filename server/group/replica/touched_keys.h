@@ -30,15 +30,14 @@ class TouchedKeys {
       }
     }
   }
-  bool MayHave(std::string_view key) const {
-    return any_ || places_.test(PlaceOf(key)) ||
-           (placeholders_ && places_.test(PlaceOf(PlaceholderOf(key))));
-  }
   bool MayHaveKeyOf(const Command& command) const {
     if (any_) return true;
     bool has = false;
     for (const Condition& condition : command.conditions) has = has || condition.on_range();
-    auto test = [&](std::string_view key) { has = has || MayHave(key); };
+    auto test = [&](std::string_view key) {
+      has = has || places_.test(PlaceOf(key)) ||
+            (placeholders_ && places_.test(PlaceOf(PlaceholderOf(key))));
+    };
     return !ForEachKey(command, test) || has;
   }
   void Clear() {
