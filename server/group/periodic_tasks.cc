@@ -33,6 +33,7 @@ void PeriodicTasks::Run() {
   purge_.Run();
   if (!replica_.ready()) return;
   overdue_.Run();
+  gaps_.Run();
   sizes_->Measure();
   YieldIfLow();
   for (CommandHandler* handler : handlers_->All()) handler->Tick();

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "server/group/gap_search.h"
 #include "server/group/handlers/handlers.h"
 #include "server/group/hidden_purge.h"
 #include "server/group/layer_maintenance.h"
@@ -44,6 +45,7 @@ class PeriodicTasks {
   Timestamps* const timestamps_;
   ShardSizes* const sizes_;
   LayerMaintenance* const layers_;
+  GapSearch gaps_{&replica_};
   HiddenPurge purge_{&replica_};
   OverdueSearch overdue_{&replica_, &handlers_->expiry};
   std::unique_ptr<Timer> timer_;

@@ -20,6 +20,10 @@ SCENARIO_MUTANTS = {
          ", NumberAt(t.ReadTimestamp(counter_))}", "}"),
     ],
     "queue_world_test": [
+        ("gaps: a written key stays in its gap", "server/storage/mvcc/row_cache.cc",
+         "  gaps_.Remove(key);\n", ""),
+        ("gaps: a gap includes the last live key", "server/group/gap_search.cc",
+         "range.start = key + '\\0';", "range.start = key;"),
         ("precheck: the writes of unapplied entries are ignored", "server/group/prechecker.cc",
          "if (HasUnappliedWrite(key))", "if (false)"),
         ("precheck: unapplied steps of transactions and undos are ignored",

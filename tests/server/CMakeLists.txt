@@ -18,6 +18,7 @@ kvd_test(disk_guard_test SRCS storage/disk_guard_test.cc DEPS kvd_tests_sim_memo
 kvd_test(mvcc_test SRCS storage/mvcc_test.cc DEPS kvd_tests_sim_memory kvd_proto_foundation_runtime)
 kvd_test(row_cache_test SRCS storage/row_cache_test.cc DEPS kvd_tests_sim_memory kvd_proto_foundation_runtime)
 kvd_test(empty_ranges_test SRCS storage/empty_ranges_test.cc DEPS kvd_tests_sim_memory kvd_proto_foundation_runtime)
+kvd_test(key_gaps_test SRCS storage/key_gaps_test.cc DEPS kvd_tests_sim_memory kvd_proto_foundation_runtime)
 kvd_test(dispatch_test SRCS request/attach_test.cc request/lock_queue_test.cc request/request_test.cc request/scan_page_test.cc request/history_scan_test.cc request/range_index_test.cc
   request/history_guard_test.cc request/refusal_streaks_test.cc DEPS kvd_server_request)
 kvd_test(tree_memtable_test SRCS storage/tree_memtable_test.cc DEPS kvd_server_storage_rocks kvd_proto_foundation_runtime RocksDB::rocksdb-shared)

@@ -41,6 +41,7 @@ struct DataGroupOptions {
   size_t changes_bytes_max = Budget<size_t>(16 << 20, 4 << 10);
   size_t waiting_max = 16'384;  // commands queued until a new leader is ready
   size_t waiting_bytes_max = 64 << 20;
+  size_t gap_lookups_min = Budget<size_t>(32, 1);  // see KeyGaps::TakeCandidate
   // Evaluates conditions even if the leader has prechecked them. For checkers.
   bool ignores_prechecks = false;
   raft::ReadMode read_mode = raft::ReadMode::kLease;

@@ -14,9 +14,11 @@ absl::StatusOr<std::optional<StoredVersion>> GetThrough(RowCache* rows, const Mv
     if (!version->version.IsLiveAt(at)) return std::nullopt;
     return version;
   }
+  if (rows->gaps().Contains(user_key, at)) return std::nullopt;
   auto found = reader.Newest(user_key, at);
   if (Attempt::HasMissed() || !found.ok()) return found;
   if (!found->has_value()) {
+    rows->gaps().NoteAbsent(user_key);
     // A layer may hide versions that an earlier read sees, so the row is valid only from `at`.
     if (newest) rows->Insert(user_key, at, "");
     return found;

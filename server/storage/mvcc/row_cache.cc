@@ -75,6 +75,7 @@ void RowCache::Replace(std::string_view key, Timestamp timestamp, std::string_vi
   // The seek that a row saves matters less for a large value.
   constexpr size_t kAddedBytesMax = 1024;
   empty_ranges_.Remove(key);
+  gaps_.Remove(key);
   auto found = rows_.empty() ? index_.end() : index_.find(key);
   if (found == index_.end()) {
     if (adds && version.size() <= kAddedBytesMax && Fits(RowBytes(key, version)))
@@ -96,6 +97,7 @@ void RowCache::Remove(std::string_view key) {
 
 void RowCache::Clear() {
   empty_ranges_.Clear();
+  gaps_.Clear();
   ClearRows();
 }
 

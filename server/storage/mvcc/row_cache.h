@@ -15,6 +15,7 @@
 #include "absl/types/span.h"
 #include "proto/types/timestamp.h"
 #include "server/storage/mvcc/empty_ranges.h"
+#include "server/storage/mvcc/key_gaps.h"
 
 namespace kvd::storage {
 
@@ -71,6 +72,8 @@ class RowCache {
   // there without rows too.
   EmptyRanges& empty_ranges() { return empty_ranges_; }
   const EmptyRanges& empty_ranges() const { return empty_ranges_; }
+  // Also kept in step with writes, and present without rows.
+  KeyGaps& gaps() { return gaps_; }
 
   // Of memory for rows, an upper bound.
   size_t bytes() const { return row_bytes_ + kIndexBytes * rows_most_; }
@@ -117,6 +120,7 @@ class RowCache {
   bool Fits(size_t row_bytes) const;
 
   EmptyRanges empty_ranges_;
+  KeyGaps gaps_;
   size_t bytes_max_;
   const size_t row_bytes_max_;
   std::vector<RowPtr> rows_;

@@ -65,6 +65,7 @@ void World::DrawOptions() {
   store_options_.group.resolved_rows_max = static_cast<uint32_t>(random.Between(1, 20));
   store_options_.group.resolved_keys_max = static_cast<uint32_t>(random.Between(1, 40));
   if (options_.seed % 3 == 1) store_options_.group.exported_look_ups_max = 1;
+  if (options_.seed % 4 != 0) store_options_.group.gap_lookups_min = 1;
   if (options_.seed % 5 == 3) store_options_.group.apply_read_bytes_max = 1 + options_.seed % 100;
   store_options_.jobs = options_.jobs;
   store_options_.targets = &targets_;
