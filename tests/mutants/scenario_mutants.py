@@ -54,5 +54,8 @@ SCENARIO_MUTANTS = {
         ("collection: a repair deletes the mark although an undo has reverted its work",
          "server/recipes/collection/repair_mark.cc",
          "*t.Get(candidate.repair_mark()) == nullptr", "true"),
+        ("collection: a build misses a record that an undo has revived",
+         "server/recipes/collection/repair_mark.cc",
+         "definition->version() >= reverted_at", "true"),
     ],
 }

@@ -108,7 +108,7 @@ absl::Status IndexBuilder::BuildStep(Transaction& t, const collections::Indexes&
   }
   rejections_.erase(index.first);
   // Records that are inserted after the snapshot get their entries from their writers. An undo may
-  // bring back others, but it also moves the cursor back.
+  // bring back others, but it then changes the definition or marks the collection.
   if (progress_.snapshot == 0 || cursor.value() < progress_.cursor) {
     // The clock of a group with records may be ahead of the definition's.
     const KeyRange records = keys_.records();

@@ -6,6 +6,19 @@
 #include "proto/types/error.h"
 
 namespace kvd::served {
+namespace {
+
+// A builder lists the records again only if the definition changes or its cursor moves back.
+bool ContinuesBuild(const collections::Keys& keys, Transaction::Value definition,
+                    uint64_t reverted_at) {
+  if (definition == nullptr || definition->version() >= reverted_at) return false;
+  const auto indexes = DecodeDefinition(keys, definition->value());
+  return indexes.ok() && std::ranges::any_of(*indexes, [](const collections::NamedIndex& index) {
+           return index.second.state == collections::IndexState::kBuilding;
+         });
+}
+
+}  // namespace
 
 bool HasLiveIndex(const collections::Keys& keys, std::string_view definition) {
   const auto indexes = DecodeDefinition(keys, definition);
@@ -45,11 +58,12 @@ absl::Status KeepMarked(Transaction& t, uint64_t timestamp,
                         std::vector<collections::Keys>* candidates) {
   if (absl::Status fixed = t.ReadAt(timestamp); !fixed.ok()) return fixed;
   std::vector<std::string> keys;
-  for (const collections::Keys& candidate : *candidates) keys.push_back(candidate.repair_mark());
-  auto marks = t.MultiGet(keys);
-  if (!marks.ok()) return marks.status();
-  std::erase_if(*candidates, [&t](const collections::Keys& candidate) {
-    return *t.Get(candidate.repair_mark()) == nullptr;
+  for (const collections::Keys& candidate : *candidates)
+    keys.insert(keys.end(), {candidate.repair_mark(), candidate.definition()});
+  if (auto read = t.MultiGet(keys); !read.ok()) return read.status();
+  std::erase_if(*candidates, [&](const collections::Keys& candidate) {
+    return *t.Get(candidate.repair_mark()) == nullptr &&
+           !ContinuesBuild(candidate, *t.Get(candidate.definition()), timestamp);
   });
   return absl::OkStatus();
 }

@@ -23,7 +23,8 @@ absl::StatusOr<std::vector<bool>> ReadIndexed(Transaction& t,
 // Marks the collections that have such an index. An existing mark gets a new version, so that a
 // repair in progress does not delete it.
 absl::Status MarkIndexed(Transaction& t, const std::vector<collections::Keys>& candidates);
-// Removes the candidates that had no mark at the timestamp. The transaction must not write.
+// Keeps the candidates that need the mark after an undo at this timestamp: those that had it then,
+// and those whose index build may miss a revived record. The transaction must not write.
 absl::Status KeepMarked(Transaction& t, uint64_t timestamp,
                         std::vector<collections::Keys>* candidates);
 
