@@ -59,6 +59,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
   caller_.set_who([this](wire::Who* who) { FillWho(who); });
   router_.on_outdated = [this] { reporter_.ReportSoon(); };
   if (identity().version >= kShortLeaseClusterVersion) host->EnableShortLeases();
+  for (auto& lane : lanes_.all()) lane->dispatcher().RaiseClusterVersion(identity().version);
   NoteAddress(options_.store, options_.address);
   groups->on_created = [this](GroupId id) { OnGroupCreated(id); };
   groups->on_removing = [this](GroupId id) {
