@@ -215,8 +215,10 @@ class DirectWrite : public std::enable_shared_from_this<DirectWrite> {
                  ? Run(&DirectWrite::SendWithEntries, &DirectWrite::OnSentWithEntries)
                  : SendWithMarks();
     }
-    // A retry without an effect must leave the outcome that stops delayed attempts.
-    call_->is_retry() && batch.version() == 0 ? SendUnchanged() : OnSentChanged();
+    if (!call_->is_retry() || batch.version() != 0) return OnSentChanged();
+    // A retry without an effect must leave the outcome that stops delayed attempts. Its failed
+    // conditions may hold by then.
+    batch.conditions_held() ? SendUnchanged() : SendWithMarks();
   }
 
   void SendWithMarks() {
