@@ -38,6 +38,7 @@ SLOWDOWN_MAX = 20
 
 # A mutant can leave code unused, and the build treats warnings as errors.
 ALLOW_WARNINGS = "".join(f'#pragma GCC diagnostic ignored "-W{warning}"\n' for warning in (
+    "pragmas", "unknown-warning-option",  # gcc and clang each lack some of these warnings
     "unused-variable", "unused-but-set-variable", "unused-parameter", "unused-but-set-parameter", "unused-function",
     "unused-value", "empty-body", "parentheses", "type-limits", "misleading-indentation", "maybe-uninitialized"))
 
