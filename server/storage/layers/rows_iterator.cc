@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "proto/foundation/runtime/attempt.h"
 #include "server/storage/mvcc/mvcc_key.h"
 #include "server/storage/mvcc/version.h"
 
@@ -100,14 +101,21 @@ void RowsIterator::Settle(bool found) {
 }
 
 void RowsIterator::Seek(std::string_view key) {
+  // A seek before the current row would decode the block from its start.
+  if (!sought_.empty() && sought_ <= key && (!valid_ || key <= key_)) return;
   status_ = absl::OkStatus();
-  auto left = Overlapping(extents_, key, "");
-  extent_ = extents_.size() - left.size();
   // The argument may be a view of key_.
-  Settle(!left.empty() && FirstFrom(std::max(std::string(key), left.front().lower)));
+  sought_ = key;
+  auto left = Overlapping(extents_, sought_, "");
+  extent_ = extents_.size() - left.size();
+  Settle(!left.empty() && FirstFrom(std::max(sought_, left.front().lower)));
+  if (!status_.ok() || Attempt::HasMissed()) sought_.clear();
 }
 
-void RowsIterator::Next() { Settle(NextRow()); }
+void RowsIterator::Next() {
+  sought_.clear();
+  Settle(NextRow());
+}
 
 std::string RowsIterator::LastBelow(const std::string& bound) {
   valid_ = false;
@@ -130,6 +138,7 @@ void RowsIterator::SeekForPrev(std::string_view key) {
   std::string bound = std::string(key) + '\0';
   status_ = absl::OkStatus();
   valid_ = false;
+  sought_.clear();
   for (auto below = Overlapping(extents_, "", bound); !below.empty();
        below = below.first(below.size() - 1)) {
     std::string last = LastBelow(std::min(bound, below.back().upper));

@@ -60,6 +60,8 @@ class RowsIterator final : public Iterator {
   std::string key_;
   mutable std::string value_;  // empty until it is asked for
   bool valid_ = false;
+  // The key of the seek that has led to this position; empty: none. No row lies between the two.
+  std::string sought_;
   absl::Status status_;
 };
 

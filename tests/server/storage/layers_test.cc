@@ -11,9 +11,11 @@
 #include "proto/foundation/runtime/random.h"
 #include "server/storage/layers/layer_file.h"
 #include "server/storage/layers/layer_steps.h"
+#include "server/storage/layers/rows_iterator.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
+#include "tests/server/group/counting_view.h"
 #include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
@@ -332,6 +334,27 @@ TEST(LayersTest, ARangeTombstoneDeletesAKeyWhoseOwnTombstoneIsHidden) {
   EXPECT_FALSE(MvccReader(&engine, kLayersGroup).Get("a", Timestamp(4)).value());
   // Watches and backups need the delete as a version.
   EXPECT_TRUE(engine.Get(VersionKey(kLayersGroup, "a", Timestamp(4))).value());
+}
+
+// The expansion of a range tombstone seeks each replaced key, and most of them may have no row.
+TEST(LayersTest, AscendingSeeksBetweenRowsDoNotReadTheBlockAgain) {
+  MemoryEngine base;
+  RowBlockBuilder builder;
+  for (const char* key : {"a", "c", "e"}) builder.Add({.key = key, .value = "row"});
+  auto batch = base.NewBatch();
+  batch->Put(BlockKey(kLayersGroup, Timestamp(1), "e"), builder.Finish());
+  ASSERT_TRUE(base.Write(*batch).ok());
+  const LayerSet layers(kLayersGroup,
+                        {{{Timestamp(2), LayerKind::kRows, Timestamp(1)}, {KeyRange{"", "e"}}}});
+  CountingView view(&base);
+  RowsIterator it(view, kLayersGroup, &layers.rows().front(), {});
+  for (const char* gap : {"b", "d"}) {
+    for (int i = 100; i < 200; ++i) {
+      it.Seek(VersionKey(kLayersGroup, absl::StrCat(gap, i), Timestamp(2)));
+      ASSERT_EQ(it.Valid() ? it.user_key() : "none", *gap == 'b' ? "c" : "none");
+    }
+  }
+  EXPECT_EQ(view.TakeSteps(), 1u);
 }
 
 TEST(LayersTest, AFileIsNotIngestedAfterItsKeysWereErased) {
