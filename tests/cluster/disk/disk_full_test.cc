@@ -43,7 +43,8 @@ TEST_F(DiskFull, WritesStopBeforeItAndGoOnAfterDeletes) {
   EXPECT_TRUE(AwaitWrites(*client)) << cluster_->Log(1) << cluster_->Metrics(1);
   EXPECT_TRUE(AwaitDiskState(1, 0));
   EXPECT_TRUE(cluster_->Running(1));
-  EXPECT_EQ(ReserveBytes(1), 96u << 20);
+  // The store accepts writes again before it has created the reserve.
+  EXPECT_TRUE(MiniCluster::Await([&] { return ReserveBytes(1) == 96u << 20; }));
   ExpectAllThere(*client);
 }
 
