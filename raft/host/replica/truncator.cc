@@ -47,7 +47,10 @@ void Truncator::Annotate(Message* m) const {
 void Truncator::OnMessage(const Message& m) {
   if (m.type != MessageType::kHeartbeat || m.term != replica_.core->term()) return;
   needed_by_snapshot_ = static_cast<bool>(m.hint_term);
-  needed_after_ = m.hint_index ? m.hint_index - 1 : replica_.core->log().retained_start();
+  const Index oldest = replica_.core->log().retained_start();
+  const Index announced = m.hint_index ? m.hint_index - 1 : oldest;
+  // A new leader may have missed its predecessor's last announcement, and repeat an earlier one.
+  if (announced >= oldest) needed_after_ = announced;
 }
 
 void Truncator::Tick(bool due) {

@@ -98,6 +98,30 @@ TEST_F(CatchUp, AnyVoterServesTheMissedLogEvenAfterItsRestart) {
     EXPECT_LE(HostOf(store).RetainedBytes(kGroup), 2 * kMiB);
 }
 
+TEST_F(CatchUp, AFollowerKeepsItsRetainedLogIfANewLeaderAnnouncesAnOlderIndex) {
+  Start(100 * kMiB);
+  // The second store keeps its last announcement, as if later heartbeats were lost.
+  auto& receive = cluster_->network().endpoints[second_->id().value()].on_messages;
+  receive = [original = receive, stale = second_->core().commit_index()](auto messages) {
+    for (raft::GroupMessage& one : messages) {
+      if (one.message.type == raft::MessageType::kHeartbeat) one.message.hint_index = stale;
+    }
+    original(std::move(messages));
+  };
+  Write(4);
+  SimStore* third = std::exchange(absent_, first_);
+  absent_->Crash();
+  ASSERT_TRUE(cluster_->Await([this] { return cluster_->Leader() != nullptr; }));
+  first_ = cluster_->Leader();
+  if (first_ != second_) TransferToSecond();
+  Write(5);
+  first_ = std::exchange(second_, third);
+  TransferToSecond();
+  Return(20 * kMiB);
+  ASSERT_TRUE(CatchesUp());
+  EXPECT_EQ(Snapshots(), 0U);
+}
+
 TEST_F(CatchUp, TheRetainedLogIsDiscardedAtItsLimit) {
   Start(4 * kMiB);
   MissWrites(8);
