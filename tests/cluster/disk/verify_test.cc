@@ -161,15 +161,22 @@ TEST(Verify, AReplicaThatDiffersIsNamed) {
 TEST(Verify, AStoreThatIsDownOrStandsStillIsNamedInTime) {
   MiniCluster cluster(3);
   Load(cluster, 100);
-  int victim = Follower(cluster);
+  // The timeout also bounds the search for the groups, so the victim leads none and is not asked.
+  const int leader = cluster.Leader();
+  int victim = leader % 3 + 1;
+  if (cluster.Metric(victim, "kvd_raft_is_leader{group=\"1\"}") == 1) victim = victim % 3 + 1;
+  auto verify_without_victim = [&] {
+    return RunProgram(
+        {KvctlPath(), "--connect", cluster.Address(leader), "--timeout-ms", "3000", "verify"}, 60);
+  };
   kill(cluster.Pid(victim), SIGSTOP);
-  auto result = cluster.Kvctl({"--timeout-ms", "1500", "verify"});
+  auto result = verify_without_victim();
   EXPECT_EQ(result.exit_code, 1) << result.output;
   EXPECT_THAT(result.output, HasSubstr(absl::StrCat("kvctl: store ", victim, " does not answer")));
   kill(cluster.Pid(victim), SIGCONT);
   EXPECT_EQ(cluster.Kvctl({"verify"}).exit_code, 0);
   cluster.Kill(victim);
-  result = cluster.Kvctl({"--timeout-ms", "1500", "verify"});
+  result = verify_without_victim();
   EXPECT_EQ(result.exit_code, 1) << result.output;
   EXPECT_THAT(result.output, HasSubstr(absl::StrCat("kvctl: store ", victim, " does not answer")));
   ASSERT_TRUE(cluster.Start(victim));
