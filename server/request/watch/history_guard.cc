@@ -21,7 +21,8 @@ absl::Status HistoryGuard::Check(const service::HistoryView& history) {
   } else if (requested_) {
     covered = history.CheckTimestamp(range_, requested_);
   }
-  if (covered.ok() && current.mark > name_.mark) name_ = current;
+  // The marks of a former primary are unrelated to this cluster's.
+  if (covered.ok() && (current.mark > name_.mark || current.nonce != name_.nonce)) name_ = current;
   return covered;
 }
 
