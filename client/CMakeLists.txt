@@ -133,7 +133,9 @@ kvd_folder(kvctl/restore
   PRIVATE_DEPS kvd_client_lib_kv kvd_client_tools_etcd_import)
 
 # Commands for a standby cluster.
-kvd_folder(kvctl/standby PRIVATE_DEPS kvd_client_kvctl_common kvd_client_kvctl_text)
+kvd_folder(kvctl/standby
+  DEPS kvd_client_kvctl_common
+  PRIVATE_DEPS kvd_client_kvctl_text kvd_client_kvctl_transfer kvd_client_tools_history absl::flat_hash_set)
 
 # Commands for keys, their history, transactions, watches, leases, locks, queues and collections.
 kvd_folder(kvctl/kv

@@ -195,8 +195,8 @@ kvd_folder(backup/targets DEPS kvd_server_backup_s3)
 # A store as a member of a cluster, without I/O. The simulator runs this layer.
 kvd_folder(node
   DEPS kvd_server_cluster_replicas kvd_server_controller_cluster kvd_server_controller_jobs kvd_server_request
-  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_backup_standby kvd_server_controller_output
-               kvd_server_controller_restore kvd_server_controller_standby)
+  PRIVATE_DEPS kvd_raft_transport_wire kvd_server_backup_agent kvd_server_backup_standby kvd_server_cluster_standby
+               kvd_server_controller_output kvd_server_controller_restore kvd_server_controller_standby)
 
 # The HTTP server and the metrics registry.
 kvd_folder(http DEPS kvd_proto_items kvd_proto_foundation_tls prometheus-cpp::core PRIVATE_DEPS kvd_boost)

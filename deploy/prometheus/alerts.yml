@@ -53,7 +53,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: Each group with a replica on the store tolerates one failure fewer. Restart the store. If it is permanently lost, remove it, and its replicas are recreated on other stores immediately."
+          summary: "Store {{ $labels.store }}: Each group with a replica on the store tolerates one failure fewer. Restart the store. If it is permanently lost, remove it, and its replicas are recreated on other stores immediately. A removed store cannot return with its data."
           command: "kvctl store show {{ $labels.store }}"
           runbook: "runbook.md#storedown"
       - alert: StoreUnreachable
@@ -368,7 +368,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The stores retain every version since the pin's timestamp, so deletes and overwrites free no disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds it."
+          summary: "The stores retain every version since the pin's timestamp, so deletes and overwrites free no disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds it. That history is then deleted, and an undo or an incremental backup cannot use it."
           command: "kvctl backup pins"
           runbook: "runbook.md#pinholdshistory"
       - alert: StorageQuota
@@ -386,7 +386,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, deletes and compactions. Compact it with etcdctl compact, or raise the quota."
+          summary: "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, deletes and compactions. Raise the quota, or delete its earlier revisions with etcdctl compact."
           command: "kvctl etcd keyspace list"
           runbook: "runbook.md#keyspacequota"
       - alert: KeyspacePort
@@ -431,7 +431,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A forced promotion would lose the primary's recent writes. Check the primary, the connection to it, and the load of this cluster. If the primary is lost, run kvctl standby promote."
+          summary: "A forced promotion would lose the primary's recent writes. Check the primary, the connection to it, and the load of this cluster. If the primary is lost, run kvctl standby promote --replace-primary, which gives up those writes."
           command: "kvctl standby status"
           runbook: "runbook.md#standbylagging"
       - alert: StandbyStopped
@@ -440,7 +440,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The standby no longer copies its primary, because their data may differ. Continue with kvctl standby follow --discard. Promote it only if the primary is lost."
+          summary: "The standby no longer copies its primary, because their data may differ. It may have the only copy of acknowledged writes. Save them first with kvctl diff or kvctl export, or keep them by promoting the standby. Afterwards, kvctl standby follow --discard deletes them and continues the replication."
           command: "kvctl standby status"
           runbook: "runbook.md#standbystopped"
       - alert: StandbyIncomplete
@@ -458,7 +458,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A standby does not copy this cluster's writes. While its history is kept, deletes and overwrites free no disk space; after that it must copy all keys again. Repair the standby, or remove it with kvctl standby forget."
+          summary: "A standby does not copy this cluster's writes. While its history is kept, deletes and overwrites free no disk space; after that it must copy all keys again. Repair the standby, or remove it with kvctl standby forget, which releases that history."
           command: "kvctl standby status"
           runbook: "runbook.md#standbyabsent"
       - alert: StandbyOmission
@@ -470,22 +470,58 @@ groups:
           summary: "The cluster has refused a setting, a keyspace port, a job or a schedule of its primary. Remove the cause, and apply the item by hand. The notice ends when the item is inherited, or one day after a promotion."
           command: "kvctl standby status"
           runbook: "runbook.md#standbyomission"
+      - alert: StandbyAhead
+        expr: max by (job) (kvd_trouble{trouble="standby-ahead"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A recovery or a rollback has removed acknowledged writes from this cluster, and a standby has the only copy. Run kvctl health against the standby, which tells how to save them."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbyahead"
+      - alert: StandbyClock
+        expr: max by (job) (kvd_trouble{trouble="standby-clock"}) > 0
+        for: 10m
+        labels:
+          severity: notice
+        annotations:
+          summary: "The clocks of the standby and its primary differ. The replication is not affected, but the timestamps after a promotion would be wrong. Synchronise the clocks of both clusters."
+          command: "kvctl standby status"
+          runbook: "runbook.md#standbyclock"
       - alert: ClusterReadOnly
         expr: max by (job) (kvd_trouble{trouble="cluster-read-only"}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The cluster accepts no writes, and receives none from a primary. After a planned promotion of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby promote."
+          summary: "The cluster accepts no writes, and receives none from a primary. If its standby has been promoted, run kvctl standby follow. Otherwise make it writable with kvctl standby promote."
           command: "kvctl standby status"
           runbook: "runbook.md#clusterreadonly"
+      - alert: ClusterReplaced
+        expr: max by (job) (kvd_trouble{trouble="cluster-replaced"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Another cluster has taken over, so this one refuses writes and reads of the present. Make it a standby of its successor with kvctl standby follow. After a forced promotion it may have the only copy of its last writes: save them first with kvctl diff."
+          command: "kvctl standby status"
+          runbook: "runbook.md#clusterreplaced"
+      - alert: TwoPrimaries
+        expr: max by (job) (kvd_trouble{trouble="two-primaries"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Two clusters with a common history accept writes, so their data diverges. Keep the clients at one of them. At the other one, kvctl standby follow --discard deletes the writes since the promotion; save them first with kvctl diff. If both are meant to be writable, run kvctl standby forget."
+          command: "kvctl standby status"
+          runbook: "runbook.md#twoprimaries"
       - alert: RestoreIncomplete
         expr: max by (job) (kvd_trouble{trouble="restore-incomplete"}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The cluster lacks data of its backup, and makes no backups. Keep clients away until the restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with --replace, or accept the current data with kvctl backup status --dismiss-restore."
+          summary: "The cluster lacks data of its backup, and makes no backups. Keep clients away until the restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with --replace, which deletes the keys written since, or accept the current data with kvctl backup status --dismiss-restore."
           command: "kvctl backup status"
           runbook: "runbook.md#restoreincomplete"
       - alert: CollectionNeedsRepair

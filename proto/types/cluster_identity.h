@@ -60,7 +60,9 @@ inline constexpr uint32_t kJobRecoveryClusterVersion = 22;
 inline constexpr uint32_t kDropClusterVersion = 22;
 inline constexpr uint32_t kExtendedSqlClusterVersion = 22;
 inline constexpr uint32_t kServedRecipesClusterVersion = 23;
-inline constexpr uint32_t kProgramClusterVersion = 23;
+inline constexpr uint32_t kSuccessorClusterVersion = 24;
+inline constexpr uint32_t kPrimaryClockClusterVersion = 24;
+inline constexpr uint32_t kProgramClusterVersion = 24;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

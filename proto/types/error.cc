@@ -15,7 +15,7 @@ namespace {
 // The detail has this type in google.protobuf.Any, and is a payload of the same name.
 constexpr char kErrorDetailUrl[] = "type.googleapis.com/kvd.v1.ErrorDetail";
 constexpr char kErrorReasonUrl[] = "kvd/reason";  // a payload with the reason's name
-static_assert(static_cast<int>(ErrorReason::kArchived) == v1::Status::Reason_MAX);
+static_assert(static_cast<int>(ErrorReason::kReplaced) == v1::Status::Reason_MAX);
 
 absl::Status With(absl::Status status, const v1::ErrorDetail& detail) {
   status.SetPayload(kErrorDetailUrl, absl::Cord(detail.SerializeAsString()));

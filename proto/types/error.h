@@ -32,6 +32,8 @@ enum class ErrorReason : uint8_t {
   kUnsupported,
   kBeforeCreation,
   kArchived,
+  kReadOnly,
+  kReplaced,
 };
 
 // The reason and the detail of a status. Only the fields of that detail are set.

@@ -46,6 +46,8 @@ inline ErrorRule RuleFor(const absl::Status& error) {
     case ErrorReason::kQuotaExceeded:
     case ErrorReason::kBeforeCreation: return {kFail};
     case ErrorReason::kUnsupported:
+    case ErrorReason::kReadOnly:
+    case ErrorReason::kReplaced:
     case ErrorReason::kArchived: return {kFail, WriteOutcome::kFinal};
     case ErrorReason::kNone: break;
   }

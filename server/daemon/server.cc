@@ -138,8 +138,9 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
   if (!options.etcd.listen.empty()) {
     etcd = std::make_unique<StoreEtcd>(options, sources, services.get(), port.get());
     all.push_back(etcd->service());
-    absl::Status opened =
-        etcd->OpenGateway(port.get(), security->ports(), [this] { return pages->RenderMetrics(); });
+    absl::Status opened = etcd->OpenGateway(
+        port.get(), security->ports(), [this] { return pages->RenderMetrics(); },
+        [this] { return store->node()->role().kind(); });
     if (!opened.ok()) return opened;
   }
   absl::Status served = port->Serve(all, security->ports());
@@ -148,6 +149,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
       std::move(http),
       StorePages::Sources{on, loops.get(), &metrics, &services->cluster(),
                           [this] { return store->serves(); }, [this] { return store->caught_up(); },
+                          [this] { return store->node()->role().kind(); },
                           [this] { CollectMetrics(); },
                           options.console == "off" ? nullptr : port->InProcessChannel(),
                           options.console == "read-only", services->own_gate()});

@@ -155,6 +155,7 @@ void Store::Watch() {
   status_log_.NoteDisks(node_.routing(), hosts_, disk_.guard());
   status_log_.NoteSyncWait(loop->Now(), hosts_.SyncWait());
   status_log_.NoteLeaders(groups);
+  role_log_.Note(&node_);
   if (node_.controller() != nullptr) status_log_.NoteOperations(node_.controller()->state());
 }
 

@@ -19,6 +19,7 @@
 #include "server/daemon/identity/log_counts.h"
 #include "server/daemon/identity/promise_limit.h"
 #include "server/daemon/identity/store_membership.h"
+#include "server/daemon/monitoring/role_log.h"
 #include "server/daemon/monitoring/status_log.h"
 #include "server/daemon/pacing/quota_pacer.h"
 #include "server/daemon/store_network.h"
@@ -84,6 +85,7 @@ class Store {
   IdentityWatch identity_watch_;
   LogCounts log_counts_;
   StatusLog status_log_;
+  RoleLog role_log_;
   QuotaPacer pacer_{environment_.loop, &hosts_};
   std::unique_ptr<Timer> timer_;
   std::atomic<bool> serves_{false};

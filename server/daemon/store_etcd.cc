@@ -120,7 +120,8 @@ StoreEtcd::~StoreEtcd() = default;
 grpc::Service* StoreEtcd::service() { return parts_->grpc->service(); }
 
 absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security,
-                                    std::function<std::string()> metrics) {
+                                    std::function<std::string()> metrics,
+                                    std::function<v1::ClusterRole::Kind()> role) {
   etcd::KeyspaceRouter& router = parts_->own.router;
   auto started = service::HttpServer::Start("etcd-gateway", security, etcd::Gateway::kLimits);
   if (!started.ok()) {
@@ -129,7 +130,7 @@ absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity&
   }
   parts_->gateway = *std::move(started);
   parts_->gateway->Serve(std::make_unique<etcd::Gateway>(
-      router.loop(), &router, security.tls != nullptr, std::move(metrics)));
+      router.loop(), &router, security.tls != nullptr, std::move(metrics), std::move(role)));
   port->etcd_listener()->set_http([&p = *parts_](int fd, const std::string& keyspace) {
     // The port serves before the store has started; a call must not run until then.
     p.started ? p.gateway->Take(fd, keyspace) : service::TurnAway(fd);

@@ -23,9 +23,11 @@ class StoreEtcd {
   // For the server, which runs before Start.
   grpc::Service* service();
   // Starts the JSON gateway, which takes the HTTP/1 connections of `port` and runs their calls on
-  // the store's loop. Before the port serves. `metrics` is called on its thread, from Start on.
+  // the store's loop. Before the port serves. The functions are called on its thread, from Start
+  // on.
   absl::Status OpenGateway(GrpcPort* port, const service::PortSecurity& security,
-                           std::function<std::string()> metrics);
+                           std::function<std::string()> metrics,
+                           std::function<v1::ClusterRole::Kind()> role);
   // Closes the gateway's connections. After the port has stopped, and before the loops do.
   void CloseGateway();
   // On the store's loop, whose queue is given: takes calls from now on.

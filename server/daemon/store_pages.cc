@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/role_text.h"
 #include "server/console/console_handler.h"
 #include "server/daemon/monitoring/logging.h"
 #include "server/http/listening_sockets.h"
@@ -47,6 +48,12 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
     Page page = HealthPage();
     if (page.code != 200 || sources_.caught_up()) return page;
     return Page{503, "text/plain", "catching up\n"};
+  };
+  pages["/primary"] = [this] {
+    const v1::ClusterRole::Kind role = sources_.role();
+    const bool primary = role == v1::ClusterRole::PRIMARY;
+    if (Page page = HealthPage(); primary && page.code != 200) return page;
+    return Page{primary ? 200 : 503, "text/plain", absl::StrCat(RoleName(role), "\n")};
   };
   if (sources_.api == nullptr) {
     port_->Serve(std::make_unique<service::HttpPages>(std::move(pages)));

@@ -1,4 +1,5 @@
-// The store's HTTP port, with /metrics, /healthz, /readyz, the web console and the HTTP API.
+// The store's HTTP port, with /metrics, /healthz, /readyz, /primary, the web console and the HTTP
+// API.
 #pragma once
 
 #include <atomic>
@@ -26,9 +27,10 @@ class StorePages {
     service::Metrics* metrics;
     const service::ClusterService* cluster;
     std::function<bool()> serves;  // whether the store knows leaders of all its groups; thread-safe
-    std::function<bool()> caught_up;     // see Store; thread-safe
-    std::function<void()> collect;       // sets the metrics of all parts; on the loop
-    std::shared_ptr<grpc::Channel> api;  // for the console; null: it is off
+    std::function<bool()> caught_up;              // see Store; thread-safe
+    std::function<v1::ClusterRole::Kind()> role;  // thread-safe
+    std::function<void()> collect;                // sets the metrics of all parts; on the loop
+    std::shared_ptr<grpc::Channel> api;           // for the console; null: it is off
     bool read_only;
     const service::Gate* gate;
   };

@@ -118,6 +118,8 @@ class DataGroup : public raft::StateMachine, public GroupEvents {
     state_.cluster_version = version;
     if (version >= kBatchedEntryClusterVersion) EnableBatchedEntries();
   }
+  // The clock outlives the group.
+  void SetPrimaryClock(const PrimaryClock* clock) { state_.primary_clock = clock; }
   // All replicas can apply entries with several writes.
   void EnableBatchedEntries() { proposer_.EnableBatching(); }
   // Whether all stores support transactions over several groups.

@@ -19,9 +19,18 @@ absl::Status NoCopyError(const ReplicaState& replica) {
 
 // A bounded-stale read lets an application bound the lag of a standby.
 absl::Status CheckStandbyLag(const ReplicaState& replica, Duration staleness_max) {
-  if (!replica.meta.standby.role.follows) return absl::OkStatus();
-  const uint64_t now_ms = replica.loop->WallMillis();
-  const uint64_t lag_ms = now_ms - std::min(now_ms, MillisOf(replica.meta.ReadTime()));
+  if (!replica.meta.standby.role.follows || staleness_max == Duration::max())
+    return absl::OkStatus();
+  const std::optional<uint64_t> now_ms =
+      replica.UsesPrimaryClock() ? replica.PrimaryMillis() : replica.loop->WallMillis();
+  if (!now_ms && !replica.leads) return replica.NotLeader();
+  if (!now_ms) {
+    return BusyError(
+        "the lag of this standby is unknown, because it has not heard from its primary since it "
+        "started",
+        100);
+  }
+  const uint64_t lag_ms = *now_ms - std::min(*now_ms, MillisOf(replica.meta.ReadTime()));
   const auto bound_ms = static_cast<uint64_t>(staleness_max / milliseconds(1));
   if (lag_ms <= bound_ms) return absl::OkStatus();
   if (!replica.leads) return replica.NotLeader();

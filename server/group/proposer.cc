@@ -5,6 +5,7 @@
 
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
 #include "server/group/command_proposal.h"
@@ -141,7 +142,13 @@ absl::Status Proposer::CheckRole(const Command& command, CommandCallback* callba
   }
   const StandbyState& standby = replica_.meta.standby;
   if ((standby.writable() && fence_.expired()) || !NeedsPrimary(command)) return absl::OkStatus();
-  return standby.writable() ? FencingError() : standby.CheckWritable();
+  if (!standby.is_standby()) return FencingError();
+  // The refusal is final, but an earlier attempt may have been applied before the fence. A client
+  // that knows better renews its token.
+  const Timestamp fence =
+      std::max(standby.fenced_at, standby.role.follows ? Timestamp() : standby.role.replicated);
+  if (command.attempt <= 1 || command.token >= fence) return standby.CheckWritable();
+  return WithMessage(SessionExpiredError(fence, fence), standby.CheckWritable().message());
 }
 
 void Proposer::Enqueue(Command&& command, CommandCallback callback) {

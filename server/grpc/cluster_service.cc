@@ -105,6 +105,7 @@ void ClusterService::Status(v1::StatusRequest*, const Answer<v1::StatusResponse>
   }
   FillGroups(response.mutable_groups());
   FillCopies(*node_, response.mutable_copies());
+  *response.mutable_role() = node_->role().get();
   for (const auto& [group, aside] : node_->groups().aside()) {
     auto* told = response.add_set_aside();
     told->set_group_id(group.value());

@@ -1,6 +1,9 @@
 #include "server/health/standby_troubles.h"
 
+#include <cstdlib>
+
 #include "absl/strings/str_cat.h"
+#include "proto/types/role_text.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::health {
@@ -8,6 +11,36 @@ namespace {
 
 // A fail-over in either cluster takes less.
 constexpr uint64_t kStandbyDelaySeconds = 15;
+
+constexpr int64_t kClockOffsetMillisMax = 30'000;
+
+// Empty unless the standby has writes that its primary has lost.
+std::string OnlyCopyText(const v1::StandbyStatus& status) {
+  if (!status.has_only_copy()) return "";
+  if (status.common() == 0) return "; it has the only copy of them, which kvctl export saves";
+  return absl::StrCat("; it has the only copy of them, which kvctl diff --since ", status.common(),
+                      " lists");
+}
+
+void AddPeerTroubles(const v1::StandbyStatus& status, std::vector<Trouble>* out) {
+  for (uint64_t id : status.other_primaries()) {
+    out->push_back(
+        MakeTrouble(TroubleKind::kTwoPrimaries, {.name = absl::StrCat(id)},
+                    absl::StrCat("since a forced promotion, both this cluster and cluster ", id,
+                                 " accept writes")));
+  }
+  for (uint64_t id : status.standbys_ahead()) {
+    out->push_back(MakeTrouble(TroubleKind::kStandbyAhead, {.name = absl::StrCat(id)},
+                               absl::StrCat("the standby with cluster ID ", id,
+                                            " has writes that this cluster has lost")));
+  }
+  if (const int64_t offset = status.clock_offset_ms(); std::abs(offset) >= kClockOffsetMillisMax) {
+    out->push_back(
+        MakeTrouble(TroubleKind::kStandbyClock, {},
+                    absl::StrCat("this cluster's clock is ", std::abs(offset) / 1000, " s ",
+                                 offset > 0 ? "ahead of" : "behind", " its primary's timestamps")));
+  }
+}
 
 void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) {
   using Status = v1::StandbyStatus;
@@ -18,11 +51,14 @@ void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) 
   auto add = [out](TroubleKind kind, std::string what) {
     out->push_back(MakeTrouble(kind, {}, std::move(what)));
   };
-  if (status.state() == Status::READ_ONLY) {
+  if (status.role().kind() == v1::ClusterRole::REPLACED) {
+    add(TroubleKind::kClusterReplaced, "the cluster has been " + RoleText(status.role()));
+  } else if (status.state() == Status::READ_ONLY) {
     add(TroubleKind::kClusterReadOnly, "the cluster refuses writes, and follows no primary");
   } else if (status.state() == Status::STOPPED) {
     add(TroubleKind::kStandbyStopped,
-        absl::StrCat("the standby has stopped", cause, status.promotable() ? kept : ""));
+        absl::StrCat("the standby has stopped", cause, OnlyCopyText(status),
+                     status.promotable() ? kept : ""));
   } else if (status.addresses().empty() || status.state() == Status::FENCING) {
     if (failing)
       add(TroubleKind::kClusterReadOnly, "the change of the cluster's role is stuck" + cause);
@@ -42,6 +78,7 @@ void AddRoleTrouble(const v1::StandbyStatus& status, std::vector<Trouble>* out) 
 std::vector<Trouble> TroublesOf(const v1::StandbyStatus& status) {
   std::vector<Trouble> out;
   AddRoleTrouble(status, &out);
+  AddPeerTroubles(status, &out);
   if (const int count = status.warnings_size(); count != 0) {
     out.push_back(
         MakeTrouble(TroubleKind::kStandbyOmission, {},
@@ -49,7 +86,8 @@ std::vector<Trouble> TroublesOf(const v1::StandbyStatus& status) {
                                  count == 1 ? "" : absl::StrCat(" (and ", count - 1, " more)"))));
   }
   for (const v1::StandbyStatus::Follower& standby : status.standbys()) {
-    if (standby.expected() || status.state() == v1::StandbyStatus::READ_ONLY ||
+    if (standby.expected() || standby.promoted() ||
+        status.state() == v1::StandbyStatus::READ_ONLY ||
         (standby.silent_s() < kStandbyDelaySeconds && standby.released().empty()))
       continue;
     out.push_back(MakeTrouble(

@@ -41,7 +41,9 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl recover --plan", "30s", "sum by (job) (kvd_controller_leads) < 1"},
     {Kind::kStoreDown, "store-down", kWarning, Scope::kStore,
      "Each group with a replica on the store tolerates one failure fewer. Restart the store. If it "
-     "is permanently lost, remove it, and its replicas are recreated on other stores immediately.",
+     "is permanently lost, remove it, and its replicas are recreated on other stores immediately. "
+     "A "
+     "removed store cannot return with its data.",
      "kvctl store show {store}", "30s", ""},
     {Kind::kStoreUnreachable, "store-unreachable", kWarning, Scope::kStore,
      "The store is down, or unreachable from the store that was queried. Health problems that only "
@@ -191,7 +193,7 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kPinHoldsHistory, "pin-holds-history", kWarning, Scope::kCluster,
      "The stores retain every version since the pin's timestamp, so deletes and overwrites free no "
      "disk space. Release the pin with kvctl backup pins --release, or cancel the job that holds "
-     "it.",
+     "it. That history is then deleted, and an undo or an incremental backup cannot use it.",
      "kvctl backup pins", "1m", ""},
     {Kind::kStorageQuota, "storage-quota", kWarning, Scope::kCluster,
      "The values or the history of a prefix use at least 90 % of their limit. At the limit it "
@@ -200,7 +202,8 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl quota list", "1m", ""},
     {Kind::kKeyspaceQuota, "keyspace-quota", kWarning, Scope::kCluster,
      "An etcd keyspace uses at least 90 % of its quota. At the quota it accepts only reads, "
-     "deletes and compactions. Compact it with etcdctl compact, or raise the quota.",
+     "deletes and compactions. Raise the quota, or delete its earlier revisions with etcdctl "
+     "compact.",
      "kvctl etcd keyspace list", "1m", ""},
     {Kind::kKeyspacePort, "keyspace-port", kWarning, Scope::kCluster,
      "A store cannot listen on the port of an etcd keyspace. Free the port, or choose another one "
@@ -223,11 +226,14 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "kvctl op list --all", "1m", ""},
     {Kind::kStandbyLagging, "standby-lagging", kWarning, Scope::kCluster,
      "A forced promotion would lose the primary's recent writes. Check the primary, the connection "
-     "to it, and the load of this cluster. If the primary is lost, run kvctl standby promote.",
+     "to it, and the load of this cluster. If the primary is lost, run kvctl standby promote "
+     "--replace-primary, which gives up those writes.",
      "kvctl standby status", "1m", ""},
     {Kind::kStandbyStopped, "standby-stopped", kWarning, Scope::kCluster,
-     "The standby no longer copies its primary, because their data may differ. Continue with "
-     "kvctl standby follow --discard. Promote it only if the primary is lost.",
+     "The standby no longer copies its primary, because their data may differ. It may have the "
+     "only copy of acknowledged writes. Save them first with kvctl diff or kvctl export, or keep "
+     "them by promoting the standby. Afterwards, kvctl standby follow --discard deletes them and "
+     "continues the replication.",
      "kvctl standby status", "1m", ""},
     {Kind::kStandbyIncomplete, "standby-incomplete", kNotice, Scope::kCluster,
      "The standby cannot be promoted until it has copied all of its primary's data.",
@@ -235,22 +241,42 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kStandbyAbsent, "standby-absent", kWarning, Scope::kCluster,
      "A standby does not copy this cluster's writes. While its history is kept, deletes and "
      "overwrites free no disk space; after that it must copy all keys again. Repair the standby, "
-     "or remove it with kvctl standby forget.",
+     "or remove it with kvctl standby forget, which releases that history.",
      "kvctl standby status", "5m", ""},
     {Kind::kStandbyOmission, "standby-omission", kNotice, Scope::kCluster,
      "The cluster has refused a setting, a keyspace port, a job or a schedule of its primary. "
      "Remove the cause, and apply the item by hand. The notice ends when the item is inherited, or "
      "one day after a promotion.",
      "kvctl standby status", "5m", ""},
+    {Kind::kStandbyAhead, "standby-ahead", kCritical, Scope::kCluster,
+     "A recovery or a rollback has removed acknowledged writes from this cluster, and a standby "
+     "has the only copy. Run kvctl health against the standby, which tells how to save them.",
+     "kvctl standby status", "1m", ""},
+    {Kind::kStandbyClock, "standby-clock", kNotice, Scope::kCluster,
+     "The clocks of the standby and its primary differ. The replication is not affected, but the "
+     "timestamps after a promotion would be wrong. Synchronise the clocks of both clusters.",
+     "kvctl standby status", "10m", ""},
     {Kind::kClusterReadOnly, "cluster-read-only", kWarning, Scope::kCluster,
-     "The cluster accepts no writes, and receives none from a primary. After a planned promotion "
-     "of its standby, run kvctl standby follow. Otherwise make it writable with kvctl standby "
-     "promote.",
+     "The cluster accepts no writes, and receives none from a primary. If its standby has been "
+     "promoted, run kvctl standby follow. Otherwise make it writable with kvctl standby promote.",
      "kvctl standby status", "5m", ""},
+    {Kind::kClusterReplaced, "cluster-replaced", kWarning, Scope::kCluster,
+     "Another cluster has taken over, so this one refuses writes and reads of the present. Make it "
+     "a standby of its successor with kvctl standby follow. After a forced promotion it may have "
+     "the only copy of its last writes: save them first with kvctl diff.",
+     "kvctl standby status", "5m", ""},
+    {Kind::kTwoPrimaries, "two-primaries", kWarning, Scope::kCluster,
+     "Two clusters with a common history accept writes, so their data diverges. Keep the clients "
+     "at one of them. At the other one, kvctl standby follow --discard deletes the writes since "
+     "the promotion; save them first with kvctl diff. If both are meant to be writable, run kvctl "
+     "standby forget.",
+     "kvctl standby status", "1m", ""},
     {Kind::kRestoreIncomplete, "restore-incomplete", kWarning, Scope::kCluster,
      "The cluster lacks data of its backup, and makes no backups. Keep clients away until the "
      "restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with "
-     "--replace, or accept the current data with kvctl backup status --dismiss-restore.",
+     "--replace, which deletes the keys written since, or accept the current data with kvctl "
+     "backup "
+     "status --dismiss-restore.",
      "kvctl backup status", "5m", ""},
     {Kind::kCollectionNeedsRepair, "collection-needs-repair", kWarning, Scope::kCluster,
      "Queries on the collection's indexes may miss records, and its unique indexes may admit "

@@ -70,11 +70,15 @@ enum class TroubleKind : uint8_t {
   kStandbyIncomplete,
   kStandbyAbsent,
   kStandbyOmission,
+  kStandbyAhead,
+  kStandbyClock,
   kClusterReadOnly,
+  kClusterReplaced,
+  kTwoPrimaries,
   kRestoreIncomplete,
   kCollectionNeedsRepair,
 };
-inline constexpr size_t kTroubleKinds = 55;
+inline constexpr size_t kTroubleKinds = 59;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -10,7 +10,9 @@ std::optional<HttpResponse> CheckClientCertificate(const HttpPeer& peer) {
 HttpHandler::Result HttpPages::Handle(const HttpRequest& request, const Wake& /*wake*/) {
   // The probes of load balancers and of Kubernetes have no certificate.
   auto forbidden = CheckClientCertificate(request.peer);
-  if (forbidden && request.path != "/healthz" && request.path != "/readyz") return *forbidden;
+  const bool probe =
+      request.path == "/healthz" || request.path == "/readyz" || request.path == "/primary";
+  if (forbidden && !probe) return *forbidden;
   auto page = pages_.find(request.path);
   if (page != pages_.end()) return page->second();
   std::string text = "Page not found. Available pages:";

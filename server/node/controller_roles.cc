@@ -101,6 +101,7 @@ void ControllerRoles::TakeReport(const wire::ReportRequest& request, const Store
   wire::StoreResponse response;
   *response.mutable_report() = *std::move(report);
   response.mutable_report()->set_history(history_->Describe());
+  standby_->FillReport(response.mutable_report());
   wire::QuotaTable usage;
   if (usage.ParseFromString(request.quotas()))
     access_->NoteQuotaRevision(StoreId(request.store_id()), usage.revision());

@@ -6,6 +6,7 @@
 #include "server/controller/standby/standby_role.h"
 #include "server/node/controller_roles.h"
 #include "server/request/scan_reader.h"
+#include "server/request/watch_reader.h"
 
 namespace kvd::node {
 namespace {
@@ -26,7 +27,42 @@ void CheckNoKeys(Loop* loop, service::Dispatcher* dispatcher, const CheckDone& d
   first_key.mutable_range();
   first_key.set_limit(1);
   first_key.set_keys_only(true);
+  first_key.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   ExpectNoRows(std::make_shared<service::ScanReader>(loop, dispatcher, std::move(first_key)), done);
+}
+
+using SharedWatch = std::shared_ptr<watch::WatchReader>;
+
+SharedWatch WatchAllKeys(Loop* loop, service::Dispatcher* dispatcher, Timestamp after) {
+  v1::WatchRequest request;
+  request.set_after(after.value());
+  request.set_progress_ms(100);
+  request.set_page_bytes(kScanPageBytesMin);
+  return std::make_shared<watch::WatchReader>(loop, dispatcher, std::move(request));
+}
+
+void ExpectNoEvents(const SharedWatch& reader, uint64_t until, const CheckDone& done) {
+  reader->Next([reader, until, done](const absl::StatusOr<v1::WatchResponse>& page) {
+    if (page.ok() && page->events().empty() && page->resolved() < until)
+      return ExpectNoEvents(reader, until, done);
+    reader->Stop();
+    if (!page.ok() && !absl::IsOutOfRange(page.status()))
+      return done(absl::UnavailableError(page.status().message()));
+    const bool unchanged = page.ok() && page->events().empty();
+    done(unchanged ? absl::OkStatus() : absl::FailedPreconditionError("a key may have changed"));
+  });
+}
+
+// A watch from the present finds the timestamp up to which the changes are read.
+void CheckNoChanges(Loop* loop, service::Dispatcher* dispatcher, Timestamp after,
+                    const CheckDone& done) {
+  const SharedWatch present = WatchAllKeys(loop, dispatcher, Timestamp());
+  present->Next([=](const absl::StatusOr<v1::WatchResponse>& page) {
+    present->Stop();
+    if (!page.ok()) return done(absl::UnavailableError(page.status().message()));
+    if (page->resolved() <= after.value()) return done(absl::OkStatus());
+    ExpectNoEvents(WatchAllKeys(loop, dispatcher, after), page->resolved(), done);
+  });
 }
 
 }  // namespace
@@ -41,8 +77,8 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
       .facts = std::bind_front(&ScheduleRole::Facts, schedules_.get()),
       .note_issued = [this](Timestamp issued) { node_.issued->Hear(issued); },
       .serve = std::bind_front(&ControllerRoles::ServeInherited, this, local.access.get()),
-      .authenticates = [access =
-                            local.access.get()] { return access->record().rules().enabled(); }};
+      .authenticates = [access = local.access.get()] { return access->record().rules().enabled(); },
+      .primary_clock = node_.primary_clock};
   RoleHooks hooks{
       .schedules = [this] { return schedules_->List(); },
       .stop_writers = std::bind_front(&ControllerRoles::StopWriters, this, local.bulk.get()),
@@ -52,7 +88,8 @@ void ControllerRoles::CreateStandby(const LocalGroup& local) {
               return controller_->SilenceOf(store) < within;
             });
           },
-      .check_empty = std::bind_front(CheckNoKeys, node_.loop, dispatcher_)};
+      .check_empty = std::bind_front(CheckNoKeys, node_.loop, dispatcher_),
+      .check_unchanged = std::bind_front(CheckNoChanges, node_.loop, dispatcher_)};
   Add(&standby_, std::move(context), std::move(hooks), local.group.get(), local.standby.get(),
       local.inherited.get());
   port_->set_gate(

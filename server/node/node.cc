@@ -52,6 +52,7 @@ Node::Node(Loop* loop, raft::HostSet* host, Groups* groups, StoreCaller* caller,
                .routing = &routing_,
                .caller = &caller_,
                .issued = &issued_,
+               .primary_clock = &primary_clock_,
                .report_soon = [this] { reporter_.ReportSoon(); },
                .lifetime = lifetime_.Observe()},
       router_(nullptr, host, groups, &routing_, options_.store, options_.address),
@@ -96,6 +97,7 @@ void Node::OnGroupCreated(GroupId id) {
   LocalGroup* local = context_.groups->Find(id);
   local->group->SetClusterVersion(identity().version);
   local->group->timestamps().SetClusterClock(&issued_);
+  local->group->SetPrimaryClock(&primary_clock_);
   service::Dispatcher* dispatcher = &lane(context_.host->IndexOf(id)).dispatcher();
   local->group->on_shards_changed = [dispatcher] { dispatcher->OnShardsChanged(); };
   local->group->on_leader_known = [dispatcher, id] { dispatcher->OnLeaderKnown(id); };
@@ -151,6 +153,7 @@ void Node::Tick() {
   roles_.Tick();
   if (backup_agent_ != nullptr) backup_agent_->Tick();
   if (station_ != nullptr) station_->Tick();
+  role_.Tick();
   reporter_.Tick();
   standing_.Tick(reporter_.reported());
 }

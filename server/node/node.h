@@ -88,6 +88,7 @@ class Node : public NodeEvents {
 
   // The cluster as this store knows it: its version and birth.
   const ClusterIdentity& identity() const { return identity_.cluster(); }
+  const KnownRole& role() const { return role_; }
   // Fills in what tells this store from a stranger's.
   void FillWho(wire::Who* who) const { identity_.FillWho(who); }
 
@@ -115,6 +116,7 @@ class Node : public NodeEvents {
   RemotePort port_;
   std::unique_ptr<Importer> importer_;  // null once the node has stopped
   IssuedTimestamps issued_;
+  shard::PrimaryClock primary_clock_;
   const NodeContext context_;
   NodeRouter router_;
   LaneSet lanes_;
@@ -123,8 +125,9 @@ class Node : public NodeEvents {
   StoreStanding standing_{context_};
   GroupRecovery recovery_{context_, identity_.cluster()};
   GarbageLimits garbage_{context_.groups};
+  KnownRole role_{context_, &lanes_};
   StoreReporter reporter_{
-      context_, {&lanes_, &identity_, &standing_, &recovery_, &garbage_, importer_.get()}};
+      context_, {&lanes_, &identity_, &standing_, &recovery_, &garbage_, importer_.get(), &role_}};
   GroupRequests requests_{context_, importer_.get(), &reporter_};
   BackgroundPacer pacer_{context_};
   std::unique_ptr<backup::Agent> backup_agent_;

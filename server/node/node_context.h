@@ -103,6 +103,7 @@ struct NodeContext {
   client::Routing* const routing;
   GroupCaller* const caller;
   IssuedTimestamps* const issued;
+  shard::PrimaryClock* const primary_clock;
   // Sends the next report to the controller early.
   const std::function<void()> report_soon;
   // Expires when the node stops.

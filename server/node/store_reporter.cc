@@ -155,6 +155,7 @@ void StoreReporter::TakeAnswer(const wire::ReportResponse& report) {
   for (auto& lane : parts_.lanes->all())
     lane->dispatcher().RaiseClusterVersion(parts_.identity->cluster().version);
   TakeHistory(report.history());
+  parts_.role->Take(report, MonotonicTime(Duration(static_cast<int64_t>(report_number_))));
   // The author of a change waits for the confirmation.
   if (quota_sync_.Take(report.quotas())) ReportSoon();
   parts_.garbage->Grant(Timestamp(report.granted_safe_point()));

@@ -10,6 +10,7 @@
 #include "server/cluster/replicas/quota_sync.h"
 #include "server/node/garbage_limits.h"
 #include "server/node/group_recovery.h"
+#include "server/node/known_role.h"
 #include "server/node/lane.h"
 #include "server/node/node_identity.h"
 #include "server/node/store_standing.h"
@@ -25,6 +26,7 @@ class StoreReporter {
     GroupRecovery* recovery;
     GarbageLimits* garbage;
     Importer* importer;
+    KnownRole* role;
   };
 
   StoreReporter(const NodeContext& node, const Parts& parts)

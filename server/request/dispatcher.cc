@@ -198,6 +198,7 @@ void Dispatcher::Locate(const RequestItem& item, const ItemCallback& done) {
   if (request.stores()) {
     for (std::string& address : context_.router->StoreAddresses(kLocateStoresMax))
       out.mutable_locate()->add_store_addresses(std::move(address));
+    *out.mutable_locate()->mutable_role() = role_;
   }
   done(std::move(out));
 }

@@ -72,6 +72,9 @@ class Dispatcher {
   // Valid until the loop's next task.
   const HistoryView& history() const { return *history_; }
   void set_history(std::shared_ptr<const HistoryView> history) { history_ = std::move(history); }
+  // As the controller has last told it. Valid until the loop's next task.
+  const v1::ClusterRole& role() const { return role_; }
+  void set_role(const v1::ClusterRole& role) { role_ = role; }
   // Records that a resume token was issued.
   void NoteWatched() { watched_ = true; }
   // Whether any was issued since the last call.
@@ -95,6 +98,7 @@ class Dispatcher {
 
   DispatchContext context_;
   std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
+  v1::ClusterRole role_;
   bool watched_ = false;
   RequestRouting routing_{&context_};
   RequestWaiting waiting_{&context_, &routing_};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "proto/foundation/base/fault_point.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
@@ -102,6 +103,12 @@ ChangePoint WatchReader::Deliverable() const {
 
 void WatchReader::GoOn() {
   if (page_ == nullptr || again_ != nullptr || clocks_behind_ > 0) return;
+  // The watch has delivered all changes that a replaced cluster will ever have.
+  if (const v1::ClusterRole& role = dispatcher_->role();
+      begun_ && role.last_timestamp() != 0 && told_.resolved().value() >= role.last_timestamp()) {
+    return Finish(shard::ReplacedError(ClusterId(role.peer_cluster_id()),
+                                       absl::StrJoin(role.peer_addresses(), ",")));
+  }
   if (!covered_) {
     bool overlap = false;
     auto gap = FirstGap(&overlap);

@@ -106,7 +106,7 @@ class Workload(contextlib.AbstractContextManager):
 
 
 def versions(cluster, timestamp=None):
-    options = {"consistency": "SNAPSHOT", "timestamp": timestamp} if timestamp else {}
+    options = {"consistency": "SNAPSHOT", "timestamp": timestamp or 0}
     pages = read(Caller(cluster.address()), "Kv.Scan", read=options)
     return {row.key: row.version for page in pages for row in page.rows}
 

@@ -101,7 +101,8 @@ kvd_test(stream_memory_test SRCS admission/stream_memory_test.cc DEPS kvd_tests_
 kvd_test(admission_sim_test SRCS admission/admission_sim_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(usage_map_test SRCS admission/usage_map_test.cc DEPS kvd_tests_sim_harness)
 kvd_test(quota_world_test SRCS admission/quota_world_test.cc DEPS kvd_scenario_world)
-kvd_test(standby_scenario_test SRCS standby_scenario_test.cc DEPS kvd_scenario_world kvd_tests_sim_standby)
+kvd_test(standby_scenario_test SRCS standby_scenario_test.cc standby_takeover_test.cc
+  DEPS kvd_scenario_world kvd_tests_sim_standby)
 kvd_test(key_operations_test SRCS keys/key_operations_test.cc DEPS kvd_scenario_world)
 kvd_test(ordered_log_test SRCS keys/ordered_log_test.cc DEPS kvd_tests_sim_world TIMEOUT 900)
 kvd_library(kvd_recipe_client SRCS recipes/recipe_client.cc recipes/recipe_work.cc recipes/undo_client.cc

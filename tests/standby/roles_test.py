@@ -85,9 +85,10 @@ class Roles(TargetTest):
         bucket = Bucket(self.s3, "of-primary")
         self.schedule_at(primary, bucket)
         await_total(primary, 4000)
+        standby.ctl("setting", "set", "auto-merge", 0)
         standby.ctl("standby", "promote", "--planned")
-        self.assertIn(READ_ONLY, primary.refusal("put", "a", "b"))
-        self.assertIn("cluster-read-only", primary.troubles())
+        self.assertIn(standby.address(), primary.refusal("put", "a", "b"))
+        self.assertIn("cluster-replaced", primary.troubles())
         self.assertEqual(standby.access().users, primary.access().users)
         self.assertEqual(standby.settings()["history-retention-s"], 777)
         self.assertTrue(standby.status(bucket)["schedule"]["paused"])
@@ -98,6 +99,8 @@ class Roles(TargetTest):
         primary.ctl("standby", "promote", "--planned")
         sell(primary, "3,Osaka,11")
         await_total(primary, 4711)
+        standby.follow(primary)
+        self.assertEqual([site.settings()["auto-merge"] for site in (primary, standby)], [1, 0])
 
     def test_the_former_primary_discards_its_tail_only_when_told(self):
         primary, standby = self.sites()
@@ -107,8 +110,11 @@ class Roles(TargetTest):
         primary.ctl("put", "tail", "lost")
         primary.ctl("delete", "--prefix", "k0001")
         standby.ctl("put", "new", "kept")
-        self.assertIn("--discard", primary.refusal("standby", "follow", standby.addresses()))
+        follow = ["standby", "follow", standby.addresses()]
+        self.assertRegex(primary.refusal(*follow), "11 writes to 11 keys(?s:.*)--discard")
         primary.ctl("put", "tail", "still writable")
+        self.assertIn("would discard 12 writes to 11 keys",
+                      primary.ctl(*follow, "--discard", "--dry-run"))
         primary.follow(standby, "--discard")
         self.assert_equal_keys(primary, standby)
         self.assertIn("k00010", primary.ctl("scan"))
@@ -205,7 +211,9 @@ class Roles(TargetTest):
         etcd_caller(primary, "events").call("KV.Put", key=b"kept", value=b"v")
         sell(primary, "1,Osaka,4000")
         primary.ctl("put", "totals/kept", "v")
+        primary.ctl("sql", VIEW.replace("totals", "earlier"))
         self.follow_and_stall(standby, primary)
+        primary.ctl("job", "cancel", primary.json("job", "list", "--open")[0]["jobs"][0]["job_id"])
         primary.ctl("etcd", "keyspace", "delete", "events", "--yes")
         primary.ctl("delete", "totals/kept")
         primary.ctl("sql", VIEW)
@@ -213,7 +221,8 @@ class Roles(TargetTest):
         until(lambda: "later" in standby.ctl("role", "list"))
         standby.ctl("standby", "promote")
         self.assertEqual(etcd_caller(standby, "events").call("KV.Range", key=b"kept").count, 1)
-        self.assertNotIn("running", standby.ctl("job", "list"))
+        self.assertRegex(standby.ctl("job", "list", "--open"), "earlier")
+        self.assertNotIn("totals", standby.ctl("job", "list"))
         self.assertEqual(standby.ctl("get", "totals/kept").strip(), "v")
 
     def test_a_refused_item_is_reported_until_it_is_inherited(self):

@@ -1,13 +1,17 @@
 // standby follow, status, promote and forget.
+#include <unistd.h>
+
 #include <iostream>
 #include <memory>
 #include <thread>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/kvctl/common/cancel_on_signal.h"
 #include "client/kvctl/common/context.h"
+#include "client/kvctl/standby/discarded_data.h"
 #include "client/kvctl/standby/standby_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
@@ -53,6 +57,7 @@ class RoleClient {
 };
 
 constexpr std::chrono::seconds kRoleChangeWait(60);
+constexpr std::chrono::seconds kReplacementWait(5);
 
 void ShowRole(const Context& context, const RoleStatus& status) {
   std::cout << (context.json() ? ToPlainJson(status) : StandbyStatusText(status));
@@ -72,11 +77,42 @@ double HistoryPercentOf(const std::string& text) {
       "--history-max: ", Escape(text), " is not a percentage above 0 and up to 100%"))};
 }
 
-void AddFollowCommand(CLI::App* group, const Context& context) {
+// Tells what the request would delete. Throws the stores' refusal, unless it is a dry run.
+void ShowFollowPlan(Context& context, const v1::ChangeStandbyRequest::Follow& follow,
+                    bool dry_run) {
+  RoleClient client(context);
+  if (!client.Get().has_role()) {
+    if (!dry_run) return;
+    throw Failure{absl::FailedPreconditionError("--dry-run needs stores of release 0.5.0")};
+  }
+  v1::ChangeStandbyRequest request;
+  *request.mutable_plan_follow() = follow;
+  const RoleStatus::Plan plan = client.Change(request).plan();
+  absl::StatusOr<DiscardedData> data = DiscardedData{.kept = plan.kept()};
+  if (plan.discards()) data = CountDiscarded(context, plan.kept());
+  const std::string counted =
+      data.ok() ? data->Text()
+                : absl::StrCat("data that cannot be counted: ", data.status().message());
+  if (dry_run && context.json()) {
+    std::cout << "{\"discards\": " << OrFail(data).Json()
+              << ", \"refusal\": " << JsonText(plan.refusal()) << "}\n";
+  } else if (dry_run) {
+    std::cout << "would discard " << (plan.discards() ? counted : "nothing") << "\n";
+    if (!plan.refusal().empty()) std::cout << "would be refused: " << plan.refusal() << "\n";
+  } else if (plan.discards()) {
+    std::cerr << "kvctl: " << (plan.refusal().empty() ? "discarding " : "this would discard ")
+              << counted << "\n";
+  }
+  if (!dry_run && !plan.refusal().empty())
+    throw Failure{absl::FailedPreconditionError(plan.refusal())};
+}
+
+void AddFollowCommand(CLI::App* group, Context& context) {
   struct Options {
     std::vector<std::string> addresses;
     bool discard = false;
     uint64_t discard_cluster = 0;
+    bool dry_run = false;
     std::string history_max = "10%";
   };
   auto options = std::make_shared<Options>();
@@ -92,8 +128,10 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
       "Delete the keys and writes of this cluster that the primary does not have");
   command
       ->add_option("--discard-cluster", options->discard_cluster,
-                   "This cluster's ID: confirms --discard if the primary has no keys")
+                   "This cluster's ID: confirms --discard if the primary is empty or older")
       ->needs(discard);
+  command->add_flag("--dry-run", options->dry_run,
+                    "Count the keys and writes that would be deleted; change nothing");
   command
       ->add_option("--history-max", options->history_max,
                    "Share of the primary's disks that the history for a lagging standby may take")
@@ -105,6 +143,8 @@ void AddFollowCommand(CLI::App* group, const Context& context) {
     request.mutable_follow()->set_discard(options->discard);
     request.mutable_follow()->set_discard_cluster_id(options->discard_cluster);
     request.mutable_follow()->set_history_percent(HistoryPercentOf(options->history_max));
+    ShowFollowPlan(context, request.follow(), options->dry_run);
+    if (options->dry_run) return;
     RoleClient client(context);
     auto pending = [](const RoleStatus& status) { return status.state() == RoleStatus::FENCING; };
     const RoleStatus status = client.Await(client.Change(request), pending, kRoleChangeWait);
@@ -157,19 +197,44 @@ RoleStatus PromotePlanned(RoleClient* client, std::chrono::milliseconds wait) {
                    status.error().empty() ? "" : ": " + Escape(status.error())))};
 }
 
+// Only a terminal is asked, so that scripts never wait.
+void ConfirmForcedPromotion(const Context& context, const RoleStatus& status) {
+  if (!status.primary_responds() || context.in_shell || isatty(STDIN_FILENO) == 0 ||
+      isatty(STDERR_FILENO) == 0)
+    return;
+  std::cerr << "kvctl: the primary, cluster " << status.role().peer_cluster_id()
+            << ", still responds, and its latest writes will not be in this cluster."
+            << (status.state() == RoleStatus::FOLLOWING ? " With --planned, nothing is lost." : "")
+            << "\nForce the promotion? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(std::cin, answer);
+  answer = absl::AsciiStrToLower(absl::StripAsciiWhitespace(answer));
+  if (answer != "y" && answer != "yes")
+    throw Failure{absl::AbortedError("the promotion was not confirmed; nothing was changed")};
+}
+
 void WarnOfOtherCluster(const RoleStatus& before, const RoleStatus& after, bool planned) {
-  if (planned) {
+  const uint64_t kept = after.promotion().kept();
+  if (!planned && !before.addresses().empty()) {
+    std::cerr << "kvctl: warning: the writes of the former primary after "
+              << TimeText(Timestamp(kept)) << " (version " << kept
+              << ") are not in this cluster. When it is back, save them there with kvctl diff "
+                 "--since "
+              << kept << "; kvctl standby follow --discard then deletes them\n";
+  }
+  if (after.replacement_pending()) {
+    std::cerr << "kvctl: warning: the former primary has not learned of this promotion yet. Until "
+                 "it does, it may serve old data"
+              << (planned ? "\n" : " and accept writes\n");
+  } else if (planned || after.role().succeeds()) {
     std::cerr << "kvctl: the former primary is read-only; to make it a standby, run kvctl standby "
                  "follow there\n";
   } else if (before.addresses().empty()) {
     std::cerr
         << "kvctl: warning: if a standby of this cluster was promoted, both now accept writes\n";
   } else {
-    std::cerr
-        << "kvctl: warning: the writes of the former primary after "
-        << TimeText(Timestamp(after.promotion().kept())) << " (version " << after.promotion().kept()
-        << ") are not in this cluster. It was not made read-only: if it is running, keep clients "
-           "away from it, and run kvctl standby follow --discard there\n";
+    std::cerr << "kvctl: warning: without --replace-primary, the former primary is not made "
+                 "read-only: if it is running, both clusters accept writes\n";
   }
   if (before.state() == RoleStatus::STOPPED)
     std::cerr << "kvctl: warning: the standby had stopped: " << Escape(before.error()) << "\n";
@@ -181,6 +246,7 @@ void WarnOfOtherCluster(const RoleStatus& before, const RoleStatus& after, bool 
 void AddPromoteCommand(CLI::App* group, const Context& context) {
   struct Options {
     bool planned = false;
+    bool replace_primary = false;
     bool abort = false;
     std::string wait = "1m";
   };
@@ -194,24 +260,38 @@ void AddPromoteCommand(CLI::App* group, const Context& context) {
       ->add_option("--wait", options->wait, "Abort a planned promotion that takes longer than this")
       ->capture_default_str()
       ->needs(planned);
+  CLI::Option* replace = command->add_flag(
+      "--replace-primary", options->replace_primary,
+      "Name this cluster the successor: the primary stops serving as soon as it is reached");
   command
       ->add_flag("--abort", options->abort,
                  "Abort a planned promotion, and make the primary writable")
-      ->excludes(planned);
+      ->excludes(planned)
+      ->excludes(replace);
   command->callback([&context, options] {
     RoleClient client(context);
     if (options->abort) return ShowRole(context, AbortPromotion(&client));
     const auto wait = absl::ToChronoMilliseconds(
         OrFail(units::ParseDuration("--wait", options->wait, {.max = absl::Hours(24)})));
     const RoleStatus before = client.Get();
-    if (before.state() == RoleStatus::PRIMARY) {
-      std::cerr << "kvctl: this cluster is a primary already\n";
-      return ShowRole(context, before);
+    if (options->replace_primary && !before.has_role()) {
+      throw Failure{
+          absl::FailedPreconditionError("--replace-primary needs stores of release 0.5.0")};
     }
+    const bool primary = before.state() == RoleStatus::PRIMARY;
+    if (primary) std::cerr << "kvctl: this cluster is a primary already\n";
+    if (primary && !options->replace_primary) return ShowRole(context, before);
+    if (!options->planned) ConfirmForcedPromotion(context, before);
     v1::ChangeStandbyRequest forced;
-    forced.mutable_promote();
-    RoleStatus status = options->planned ? PromotePlanned(&client, wait) : client.Change(forced);
-    WarnOfOtherCluster(before, status, options->planned);
+    forced.mutable_promote()->set_replace_primary(options->replace_primary);
+    RoleStatus status =
+        options->planned && !primary ? PromotePlanned(&client, wait) : client.Change(forced);
+    // The promotion itself does not depend on the former primary.
+    if (options->planned || before.primary_responds() || !before.other_primaries().empty())
+      status =
+          client.Await(status, std::mem_fn(&RoleStatus::replacement_pending), kReplacementWait);
+    if (!primary || status.replacement_pending())
+      WarnOfOtherCluster(before, status, options->planned);
     status = client.Await(status, IsBeingPromoted, kRoleChangeWait);
     if (IsBeingPromoted(status)) throw StillChanging(status, "it continues by itself");
     ShowRole(context, status);
@@ -230,8 +310,9 @@ void AddStandbyCommands(CLI::App& app, Context& context) {
   AddPromoteCommand(group, context);
   auto cluster = std::make_shared<uint64_t>();
   CLI::App* forget = group->add_subcommand(
-      "forget", "Release the history that this cluster keeps for a standby that is gone");
-  forget->add_option("cluster", *cluster, "Cluster ID of the standby, as in kvctl standby status")
+      "forget",
+      "Release the history for a standby that is gone or promoted, and stop reporting it");
+  forget->add_option("cluster", *cluster, "ID of the other cluster, as in kvctl standby status")
       ->required();
   forget->callback([&context, cluster] {
     v1::ChangeStandbyRequest request;

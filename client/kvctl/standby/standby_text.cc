@@ -4,6 +4,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/text/format.h"
+#include "proto/types/role_text.h"
 #include "proto/types/timestamp_text.h"
 
 namespace kvd::kvctl {
@@ -17,11 +18,12 @@ std::string FollowersText(const v1::StandbyStatus& status) {
   std::vector<std::vector<std::string>> rows = {
       {"STANDBY", "REPLICATED", "LAST HEARD", "HISTORY FROM"}};
   for (const v1::StandbyStatus::Follower& one : status.standbys()) {
-    rows.push_back(
-        {absl::StrCat(one.cluster_id()), StandbyTimeText(one.replicated()),
-         one.expected() ? "never (the former primary)" : absl::StrCat(one.silent_s(), " s ago"),
-         one.released().empty() ? StandbyTimeText(one.history_from())
-                                : "released: " + Escape(one.released())});
+    rows.push_back({absl::StrCat(one.cluster_id()), StandbyTimeText(one.replicated()),
+                    one.expected()   ? "never (the former primary)"
+                    : one.promoted() ? "it has been promoted"
+                                     : absl::StrCat(one.silent_s(), " s ago"),
+                    one.released().empty() ? StandbyTimeText(one.history_from())
+                                           : "released: " + Escape(one.released())});
   }
   return Table(rows);
 }
@@ -32,7 +34,9 @@ std::string StandbyStateText(const v1::StandbyStatus& status) {
   switch (status.state()) {
     case v1::StandbyStatus::PRIMARY: return "primary";
     case v1::StandbyStatus::FENCING: return "becoming read-only";
-    case v1::StandbyStatus::READ_ONLY: return "read-only, without a primary";
+    case v1::StandbyStatus::READ_ONLY:
+      return status.role().kind() == v1::ClusterRole::REPLACED ? Escape(RoleText(status.role()))
+                                                               : "read-only, without a primary";
     case v1::StandbyStatus::DISCARDING: return "standby, discarding its own writes";
     case v1::StandbyStatus::COPYING: return "standby, copying all keys";
     case v1::StandbyStatus::FOLLOWING: return "standby, following";
@@ -78,6 +82,16 @@ std::string StandbyStatusText(const v1::StandbyStatus& status) {
                                      promotion.forced() ? ", with the writes up to " +
                                                               StandbyTimeText(promotion.kept())
                                                         : ", without loss"));
+  }
+  if (status.replacement_pending()) {
+    fields.emplace_back("former primary", absl::StrCat("cluster ", status.role().peer_cluster_id(),
+                                                       " has not confirmed that it is replaced"));
+  }
+  for (uint64_t id : status.other_primaries())
+    fields.emplace_back("other primary", absl::StrCat("cluster ", id, " also accepts writes"));
+  for (uint64_t id : status.standbys_ahead()) {
+    fields.emplace_back("lost writes",
+                        absl::StrCat("the standby with cluster ID ", id, " has their only copy"));
   }
   for (const std::string& warning : status.warnings())
     fields.emplace_back("not inherited", Escape(warning));

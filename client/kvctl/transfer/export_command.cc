@@ -60,9 +60,9 @@ class Exporter {
     ScanOptions options;
     options.start = prefix_;
     options.end = PrefixEnd(prefix_);
+    options.read.consistency = Consistency::kSnapshot;
     if (file_.timestamp() == 0) return options;
     options.start = file_.last_key() + '\0';
-    options.read.consistency = Consistency::kSnapshot;
     options.read.timestamp = file_.timestamp();
     return options;
   }

@@ -251,6 +251,7 @@ absl::StatusOr<uint64_t> LatestTimestamp(AnyStore* stores, const KeyRange& range
   v1::ScanRequest scan;
   scan.mutable_range()->set_start(range.start);
   scan.mutable_range()->set_end(range.end);
+  scan.mutable_read()->set_consistency(v1::ReadOptions::SNAPSHOT);
   return BeginScan(stores, std::move(scan));
 }
 

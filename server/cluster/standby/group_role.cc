@@ -21,6 +21,8 @@ internal::v1::AssignedRole AssignedRoleOf(const shard::GroupMeta& meta) {
   message->set_purge(role.purge);
   message->set_follows(role.follows);
   message->set_promoted(role.promoted.value());
+  message->set_successor(role.successor.value());
+  message->set_successor_addresses(role.successor_addresses);
   assigned.set_fenced_at(meta.standby.fenced_at.value());
   assigned.set_quiet(std::min(meta.outputs.SettledUpto({}), meta.transactions.SettledUpto({})) ==
                      kTimestampMax);
@@ -37,7 +39,9 @@ shard::ClusterRole RoleOf(const internal::v1::GroupRole& message) {
           .hidden = {Timestamp(message.hidden_after()), Timestamp(message.hidden_upto())},
           .purge = message.purge(),
           .follows = message.follows(),
-          .promoted = Timestamp(message.promoted())};
+          .promoted = Timestamp(message.promoted()),
+          .successor = ClusterId(message.successor()),
+          .successor_addresses = message.successor_addresses()};
 }
 
 void AssignGroupRole(const internal::v1::AssignRole& request,

@@ -136,7 +136,10 @@ void ControllerFacts::FillRecords(internal::v1::BackupManifest* manifest) const 
   // A standby runs neither the jobs nor the schedules that it has inherited.
   const internal::v1::BackupManifest& inherited = sources_.inherited->record().records();
   *manifest->mutable_continuous_outputs() = inherited.continuous_outputs();
-  *manifest->mutable_continuous_jobs() = inherited.continuous_jobs();
+  const uint64_t replicated = standby.role().mode() == GroupRole::STANDBY
+                                  ? standby.role().replicated()
+                                  : standby.promotion().summary().kept();
+  *manifest->mutable_continuous_jobs() = JobsAt(sources_.inherited->record(), replicated);
   for (const v1::BackupSchedule& schedule : inherited.schedules()) {
     if (std::ranges::count(manifest->schedules(), schedule.target(), &v1::BackupSchedule::target) ==
         0)

@@ -17,7 +17,6 @@ using internal::v1::StandbyFollower;
 using internal::v1::StandbyOffer;
 
 constexpr int kFollowersMax = 8;
-constexpr size_t kOfferedAddressesMax = 16;
 
 // Empty if the cluster has a timestamp to offer.
 std::string WhyNoOffer(const StandbyContext& context) {
@@ -85,6 +84,16 @@ uint64_t CommonTimestamp(const OfferRequest& request, const internal::v1::Histor
   return common.value();
 }
 
+uint64_t CommonTimestampOf(const StandbyContext& context, const OfferRequest& request) {
+  const StandbyRecord& record = context.record();
+  const uint64_t common =
+      CommonTimestamp(request, context.history->machine().record(), kTimestampMax.value());
+  if (!record.has_source() || !record.promotable()) return common;
+  // A standby has the data of its primary, and of that cluster's ancestors.
+  return std::max(common,
+                  CommonTimestamp(request, record.source().history(), record.role().replicated()));
+}
+
 StandbyOffer BeginOffer(const StandbyContext& context, const OfferRequest& request,
                         Timestamp mark) {
   const ClusterFacts& facts = context.facts();
@@ -93,19 +102,9 @@ StandbyOffer BeginOffer(const StandbyContext& context, const OfferRequest& reque
   offer.set_cluster_id(context.cluster_id.value());
   *offer.mutable_history() = context.history->machine().record();
   const StandbyRecord& record = context.record();
-  uint64_t common = CommonTimestamp(request, offer.history(), kTimestampMax.value());
-  // A standby has the data of its primary, and of that cluster's ancestors.
-  if (record.has_source() && record.promotable())
-    common =
-        std::max(common, CommonTimestamp(request, record.source().history(), role.replicated()));
-  offer.set_common(common);
-  if (record.has_source() || record.has_intent()) {
-    const auto& source = record.has_intent() ? record.intent().source() : record.source();
-    offer.add_upstream(source.primary().nonce());
-    for (uint64_t nonce : source.upstream()) {
-      if (std::ranges::count(offer.upstream(), nonce) == 0) offer.add_upstream(nonce);
-    }
-  }
+  offer.set_common(CommonTimestampOf(context, request));
+  DescribeRole(record, &offer);
+  offer.set_primary_millis(context.primary_clock->Millis(context.loop->Now()).value_or(0));
   offer.set_delay(WhyNoOffer(context));
   if (!offer.delay().empty()) return offer;
   offer.set_timestamp(role.mode() == GroupRole::STANDBY ? role.replicated()
@@ -124,10 +123,10 @@ void CompleteOffer(const StandbyContext& context, const OfferRequest& request,
   if (offer->digest() == request.digest()) offer->clear_records();
   for (const KeyRange& range : offer->history_lost() ? facts.CutKeys() : std::vector<KeyRange>())
     offer->add_cuts(range.start);
-  for (const auto& [id, store] : context.cluster->stores()) {
-    if (store.state != shardctrler::StoreState::kGone &&
-        static_cast<size_t>(offer->addresses_size()) < kOfferedAddressesMax)
-      offer->add_addresses(store.address);
+  AddOwnAddresses(context, offer->mutable_addresses());
+  if (request.digest() == 0 && request.nonce() == record.former_primary().peer().nonce()) {
+    // Without the field, the former primary would inherit all of this cluster's own settings.
+    *offer->mutable_promoted_settings() = record.promoted_settings();
   }
   if (!request.fence()) return;
   if (record.fenced_for() == request.nonce()) {
@@ -180,12 +179,16 @@ void Followers::Tick() {
   });
 }
 
-void Followers::Offer(const OfferRequest& request,
-                      const std::function<void(absl::StatusOr<StandbyOffer>)>& done) {
+void Followers::Offer(const OfferRequest& request, const OfferDone& done) {
   if (request.nonce() == context_.cluster->identity().birth)
     return done(
         absl::InvalidArgumentError("it is this cluster itself, or a copy of its directories"));
-  if (!request.probe()) heard_[request.nonce()] = {context_.loop->Now(), request.replicated()};
+  // A stopped standby probes with its replicated time.
+  if (!request.probe() || request.replicated() != 0) {
+    const bool ahead = CommonTimestampOf(context_, request) < request.replicated();
+    heard_[request.nonce()] = {context_.loop->Now(), request.replicated(), request.cluster_id(),
+                               ahead};
+  }
   // The mark proves the leadership, and lets the standby detect a later rollback.
   context_.history->Mark({}, [&context = context_, request, done](const absl::Status& marked) {
     if (!marked.ok()) return done(marked);
@@ -208,9 +211,14 @@ void Followers::Offer(const OfferRequest& request,
 }
 
 void Followers::Describe(v1::StandbyStatus* status) const {
+  constexpr Duration kAheadReportedFor = std::chrono::seconds(15);
+  for (const auto& [nonce, heard] : heard_) {
+    if (heard.ahead && context_.loop->Now() < heard.at + kAheadReportedFor)
+      status->add_standbys_ahead(heard.cluster_id);
+  }
   for (const StandbyFollower& follower : context_.record().followers()) {
     auto found = heard_.find(follower.nonce());
-    const Heard heard = found != heard_.end() ? found->second : Heard{began_, 0};
+    const Heard heard = found != heard_.end() ? found->second : Heard{began_};
     v1::StandbyStatus::Follower* listed = status->add_standbys();
     listed->set_cluster_id(follower.cluster_id());
     listed->set_replicated(heard.replicated);

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "server/controller/standby/standby_context.h"
+#include "server/controller/standby/offer_call.h"
 
 namespace kvd::node {
 
@@ -16,14 +16,15 @@ class Followers {
   // Releases history that takes too much space. Several times a second.
   void Tick();
   // Calls back once, even if this object is destroyed meanwhile.
-  void Offer(const internal::v1::OfferRequest& request,
-             const std::function<void(absl::StatusOr<internal::v1::StandbyOffer>)>& done);
+  void Offer(const internal::v1::OfferRequest& request, const OfferDone& done);
   void Describe(v1::StandbyStatus* status) const;
 
  private:
   struct Heard {
     MonotonicTime at;
     uint64_t replicated = 0;
+    uint64_t cluster_id = 0;
+    bool ahead = false;  // it has writes that this cluster has lost
   };
 
   const StandbyContext& context_;

@@ -13,6 +13,7 @@ namespace kvd::node {
 namespace {
 
 using KeyspaceRequest = v1::ChangeEtcdKeyspaceRequest;
+using JobSpecs = google::protobuf::RepeatedPtrField<v1::JobSpec>;
 using SettingMap = google::protobuf::Map<std::string, uint64_t>;
 
 InheritedChange KeyspaceChangeOf(KeyspaceRequest::Action action, const std::string& name) {
@@ -37,6 +38,10 @@ void ForEachChangedSetting(const Infos& infos, const SettingMap& before, const S
     };
     if (name != kEtcdKeyspaceSetting && value_in(before) != value_in(now)) set(name, value_in(now));
   }
+}
+
+bool AreSameJobs(const JobSpecs& first, const JobSpecs& second) {
+  return std::ranges::equal(first, second, {}, StableBytes, StableBytes);
 }
 
 }  // namespace
@@ -79,24 +84,44 @@ bool HasKeyspaceGroups(const internal::v1::BackupManifest& records,
       });
 }
 
-void TakeRecords(const internal::v1::StandbyOffer& offer, uint64_t replicated,
+void TakeRecords(const internal::v1::StandbyOffer& offer, const StandbyRecord& record,
                  InheritedRecord* inherited) {
+  const uint64_t replicated = record.role().replicated();
   const uint64_t partial_digest = offer.digest() ^ 2;
   if (inherited->digest() != partial_digest) inherited->set_timestamp(offer.timestamp());
-  internal::v1::BackupManifest records = offer.records();
-  auto is_early = [&](const v1::JobSpec& job) {
-    return replicated < inherited->timestamp() &&
-           std::ranges::count(inherited->records().continuous_jobs(), StableBytes(job),
-                              StableBytes) == 0;
+  const JobSpecs& offered = offer.records().continuous_jobs();
+  JobSpecs jobs = offer.timestamp() <= replicated ? offered : JobsAt(*inherited, replicated);
+  if (inherited->digest() == 0) {
+    // These are the cluster's own jobs, whose outputs may have been discarded.
+    auto is_own = [&offered](const v1::JobSpec& job) {
+      return std::ranges::count(offered, StableBytes(job), StableBytes) == 0;
+    };
+    jobs.erase(std::remove_if(jobs.begin(), jobs.end(), is_own), jobs.end());
+  }
+  if (inherited->digest() == 0 && offer.has_promoted_settings()) {
+    *inherited->mutable_settings() = offer.promoted_settings().settings();
+    *inherited->mutable_job_settings() = offer.promoted_settings().job_settings();
+  }
+  // A promotion can keep the replicated time, the round in progress, or the next round.
+  auto& later = *inherited->mutable_later_jobs();
+  if (inherited->later_digest() != inherited->digest()) later.Clear();
+  auto is_needless = [&](const InheritedRecord::Jobs& one) {
+    return one.timestamp() <= replicated ||
+           (one.timestamp() > record.round().timestamp() && !AreSameJobs(one.jobs(), offered));
   };
-  auto& jobs = *records.mutable_continuous_jobs();
-  jobs.erase(std::remove_if(jobs.begin(), jobs.end(), is_early), jobs.end());
-  const uint64_t digest =
-      jobs.size() == offer.records().continuous_jobs_size() ? offer.digest() : partial_digest;
-  if (digest == inherited->digest()) return;
-  *inherited->mutable_records() = std::move(records);
+  later.erase(std::remove_if(later.begin(), later.end(), is_needless), later.end());
+  if (!AreSameJobs(later.empty() ? jobs : later.rbegin()->jobs(), offered)) {
+    InheritedRecord::Jobs* added = later.Add();
+    added->set_timestamp(offer.timestamp());
+    *added->mutable_jobs() = offered;
+  }
+  // With a partial digest, the next offer has the records again.
+  const uint64_t digest = later.empty() ? offer.digest() : partial_digest;
+  if (digest != inherited->digest()) inherited->clear_applied();
+  *inherited->mutable_records() = offer.records();
+  *inherited->mutable_records()->mutable_continuous_jobs() = std::move(jobs);
   inherited->set_digest(digest);
-  inherited->clear_applied();
+  inherited->set_later_digest(digest);
 }
 
 std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited,
@@ -145,13 +170,13 @@ std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited,
 
 std::vector<InheritedChange> PromotionChanges(const InheritedRecord& inherited,
                                               const v1::ListSchedulesResponse& own,
-                                              uint64_t promoted) {
+                                              const v1::StandbyStatus::Promotion& promotion) {
   std::vector<InheritedChange> changes;
-  for (const v1::JobSpec& job : inherited.records().continuous_jobs()) {
+  for (const v1::JobSpec& job : JobsAt(inherited, promotion.kept())) {
     changes.push_back({"the continuous job of " + Printable(job.output().prefix()), {}});
     v1::SubmitJobRequest* submit = changes.back().request.mutable_submit_job();
     *submit->mutable_spec() = backup::AsRestoredJob(job);
-    submit->set_nonce(promoted * 0x9E3779B97F4A7C15 + changes.size());
+    submit->set_nonce(promotion.timestamp() * 0x9E3779B97F4A7C15 + changes.size());
   }
   for (const v1::BackupSchedule& schedule : inherited.records().schedules()) {
     auto target_of = [](const v1::BackupScheduleStatus& one) { return one.schedule().target(); };

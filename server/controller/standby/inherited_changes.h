@@ -26,20 +26,19 @@ std::optional<InheritedChange> NextKeyspaceChange(const internal::v1::BackupMani
 bool HasKeyspaceGroups(const internal::v1::BackupManifest& records,
                        const shardctrler::State& cluster);
 
-// Takes the offer's records. A new continuous job is left out until the replicated time has reached
-// the first offer that had it, because it would replace keys that the primary still had then. The
+// Takes the offer's records. A change of the continuous jobs takes effect only when the replicated
+// time has reached the first offer that had it, so that the jobs agree with their outputs. The
 // digest differs from the offer's meanwhile, so that the records are sent again.
-void TakeRecords(const internal::v1::StandbyOffer& offer, uint64_t replicated,
+void TakeRecords(const internal::v1::StandbyOffer& offer, const StandbyRecord& record,
                  InheritedRecord* inherited);
 
 // Users, roles and quotas; the settings that the primary has changed since the last time; and the
 // ports and quotas of keyspaces.
 std::vector<InheritedChange> MirroredChanges(const InheritedRecord& inherited,
                                              const shardctrler::State& cluster);
-// The continuous jobs, and the schedules that `own` lacks, paused. `promoted` determines the
-// nonces.
+// The continuous jobs, and the schedules that `own` lacks, paused.
 std::vector<InheritedChange> PromotionChanges(const InheritedRecord& inherited,
                                               const v1::ListSchedulesResponse& own,
-                                              uint64_t promoted);
+                                              const v1::StandbyStatus::Promotion& promotion);
 
 }  // namespace kvd::node

@@ -57,7 +57,7 @@ void Inheritor::Plan(bool takes_over) {
     changes = MirroredChanges(inherited, *context_.cluster);
   } else if (takes_over && !HasTakenOver()) {
     promotion_ = context_.record().promotion().summary().timestamp();
-    changes = PromotionChanges(inherited, schedules_(), promotion_);
+    changes = PromotionChanges(inherited, schedules_(), context_.record().promotion().summary());
   }
   batch_.assign(changes.begin(), changes.end());
   warnings_.clear();

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/types/timestamp_text.h"
-#include "server/cluster/standby/primary_call.h"
 #include "server/controller/standby/inherited_changes.h"
 #include "server/controller/standby/standby_rules.h"
 
@@ -23,6 +24,11 @@ constexpr Duration kCaughtUpRoundMax = std::chrono::seconds(2);
 // The reason why no round can begin with the offer.
 absl::Status CheckOffer(const internal::v1::StandbyOffer& offer, const StandbyRecord& record) {
   if (!offer.delay().empty()) return absl::UnavailableError("the primary " + offer.delay());
+  if (offer.role().kind() == v1::ClusterRole::REPLACED) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the primary has been replaced by cluster ", offer.role().peer_cluster_id(),
+        ": run kvctl standby follow ", absl::StrJoin(offer.role().peer_addresses(), ",")));
+  }
   if (offer.timestamp() >= record.discarded_upto()) return absl::OkStatus();
   return absl::UnavailableError("the primary's time is before this cluster's, " +
                                 TimeText(Timestamp(record.discarded_upto())));
@@ -79,32 +85,8 @@ void StopFollowing(const ClusterFacts& facts, std::string reason, StandbyRecord*
 
 }  // namespace
 
-void RequestOffer(const StandbyContext& context, const internal::v1::PrimaryAddress& primary,
-                  internal::v1::OfferRequest request,
-                  std::function<void(absl::StatusOr<internal::v1::StandbyOffer>)> done) {
-  internal::v1::StandbyRequest wrapped;
-  request.set_cluster_id(context.cluster_id.value());
-  request.set_nonce(context.cluster->identity().birth);
-  *wrapped.mutable_offer() = std::move(request);
-  SenderTo(context.caller, primary, std::chrono::seconds(3))(
-      WrapStandby(wrapped), Posted(context.loop, [done = std::move(done)](const auto& response) {
-        auto parsed = UnwrapStandby(response);
-        parsed.ok() ? done(parsed->offer()) : done(parsed.status());
-      }));
-}
-
-// The operator's addresses come first. The advertised ones may be unreachable from here.
 internal::v1::PrimaryAddress Replicator::Primary() {
-  const internal::v1::StandbySource& source = context_.record().source();
-  std::vector<std::string> all(source.primary().addresses().begin(),
-                               source.primary().addresses().end());
-  for (const std::string& address : source.advertised()) {
-    if (std::ranges::count(all, address) == 0) all.push_back(address);
-  }
-  internal::v1::PrimaryAddress primary = source.primary();
-  primary.clear_addresses();
-  if (!all.empty()) primary.add_addresses(all[address_ % all.size()]);
-  return primary;
+  return WithOneAddress(AllAddressesOf(context_.record().source()), address_);
 }
 
 void Replicator::Tick(bool may_pull) {
@@ -113,7 +95,12 @@ void Replicator::Tick(bool may_pull) {
     runner_.reset();
     history_lost_ = false;
   }
-  if (!IsFollowing(record) || record.has_intent()) return problem_.Note({}, kLongAgo);
+  UpdatePrimaryClock();
+  if (!IsFollowing(record) || record.has_intent()) {
+    // A stopped standby keeps telling its primary which writes it has.
+    if (!record.stopped().empty() && !busy_ && context_.loop->Now() >= next_offer_) AskForOffer();
+    return problem_.Note({}, kLongAgo);
+  }
   if (logging_) return;
   if (record.recovered_at() != context_.facts().recovered_at.value()) {
     return Log([&context = context_](StandbyRecord* changed) {
@@ -128,6 +115,18 @@ void Replicator::Tick(bool may_pull) {
   if (!busy_ && !logging_ && context_.loop->Now() >= next_offer_) AskForOffer();
 }
 
+// A new leader continues with the estimate that its store has received from the previous one.
+void Replicator::UpdatePrimaryClock() {
+  const MonotonicTime now = context_.loop->Now();
+  if (!context_.record().role().follows()) {
+    time_ = {};
+  } else if (const std::optional<uint64_t> own = time_.Millis(now)) {
+    context_.primary_clock->Set(*own, now);
+  } else if (const std::optional<uint64_t> received = context_.primary_clock->Millis(now)) {
+    time_.Note(*received, now);
+  }
+}
+
 void Replicator::RunRound() {
   const MonotonicTime now = context_.loop->Now();
   if (!runner_) {
@@ -139,10 +138,12 @@ void Replicator::RunRound() {
     next_checkpoint_ = now + kCheckpointInterval;
     next_offer_ = now + kKeepAliveInterval;
     round_asked_at_ = asked_at_;
+    time_.NoteRoundBegun();
   }
   runner_->Tick();
   const uint64_t timestamp = context_.record().round().timestamp();
   if (runner_->done()) {
+    time_.NoteRoundCompleted();
     caught_up_ = now - runner_->began() <= kCaughtUpRoundMax;
     const bool hurries = context_.record().planned() != StandbyRecord::NOT_PLANNED;
     const Duration interval = runner_->bytes() == 0 ? kIdleRoundInterval : kRoundInterval;
@@ -192,15 +193,20 @@ void Replicator::AskForOffer() {
   request.set_digest(context_.inherited->record().digest());
   request.set_attempt(record.attempt());
   request.set_fence(record.planned() == StandbyRecord::FENCING_PRIMARY);
+  request.set_probe(!record.stopped().empty());
   busy_ = true;
   asked_at_ = context_.loop->Now();
-  next_offer_ = asked_at_ + (record.has_round() ? kKeepAliveInterval : kRoundInterval);
+  next_offer_ =
+      asked_at_ + (record.has_round() || request.probe() ? kKeepAliveInterval : kRoundInterval);
   auto take = [this, request, epoch = record.role().epoch()](const auto& offer) {
     busy_ = false;
     problem_.Note(offer.ok() ? CheckOffer(*offer, context_.record()) : offer.status(),
                   context_.loop->Now());
     if (!offer.ok()) ++address_;
-    if (offer.ok() && epoch == context_.record().role().epoch()) OnOffer(request, *offer);
+    if (!offer.ok() || epoch != context_.record().role().epoch()) return;
+    responded_at_ = context_.loop->Now();
+    time_.NoteOffer(*offer, asked_at_);
+    if (!request.probe()) OnOffer(request, *offer);
   };
   RequestOffer(context_, Primary(), request, lifetime_.Bind(take));
 }
@@ -217,7 +223,7 @@ void Replicator::OnOffer(const internal::v1::OfferRequest& request,
   context_.inherited->Update(
       [&context = context_, offer](InheritedRecord* inherited) {
         if (!IsFollowing(context.record())) return absl::AbortedError("the role has changed");
-        TakeRecords(offer, context.record().role().replicated(), inherited);
+        TakeRecords(offer, context.record(), inherited);
         return absl::OkStatus();
       },
       lifetime_.Bind(
@@ -237,6 +243,8 @@ absl::Status Replicator::TakeOffer(const internal::v1::OfferRequest& request,
     StopFollowing(facts,
                   "the primary has lost writes that this standby has, by a recovery or a rollback",
                   record);
+    record->set_has_only_copy(offer.common() < request.replicated());
+    record->set_common(offer.common());
     return absl::OkStatus();
   }
   const bool fencing = record->planned() == StandbyRecord::FENCING_PRIMARY && same_attempt;
@@ -259,6 +267,22 @@ absl::Status Replicator::TakeOffer(const internal::v1::OfferRequest& request,
                        request.replicated() == SourcePosition(*record).timestamp();
   if (current && MayBeginRound(offer, *record)) BeginRound(facts, offer, record);
   return absl::OkStatus();
+}
+
+void Replicator::Describe(v1::StandbyStatus* status) const {
+  constexpr Duration kRespondsWithin = std::chrono::seconds(3);
+  const MonotonicTime now = context_.loop->Now();
+  status->set_copied_bytes(runner_ ? runner_->bytes() : 0);
+  if (!context_.record().has_source()) return;
+  status->set_primary_responds(now < responded_at_ + kRespondsWithin);
+  if (const std::optional<uint64_t> told = time_.Told(now))
+    status->set_clock_offset_ms(static_cast<int64_t>(context_.loop->WallMillis() - *told));
+  if (status->replicated() == 0) return;
+  const uint64_t replicated_ms = MillisOf(Timestamp(status->replicated()));
+  if (const std::optional<uint64_t> millis = time_.Millis(now))
+    return status->set_lag_ms(*millis - std::min(*millis, replicated_ms));
+  status->set_lag_ms(
+      std::max(status->lag_ms(), static_cast<uint64_t>((now - began_) / milliseconds(1))));
 }
 
 StandbyProblem Replicator::problem() const {

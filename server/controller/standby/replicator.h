@@ -6,14 +6,11 @@
 #include <optional>
 
 #include "proto/foundation/runtime/lifetime.h"
+#include "server/controller/standby/offer_call.h"
+#include "server/controller/standby/primary_time.h"
 #include "server/controller/standby/round_runner.h"
 
 namespace kvd::node {
-
-// Asks the store at the first address. Calls back in a later task of the loop.
-void RequestOffer(const StandbyContext& context, const internal::v1::PrimaryAddress& primary,
-                  internal::v1::OfferRequest request,
-                  std::function<void(absl::StatusOr<internal::v1::StandbyOffer>)> done);
 
 class Replicator {
  public:
@@ -25,11 +22,14 @@ class Replicator {
   // exist.
   void Tick(bool may_pull);
 
-  uint64_t copied_bytes() const { return runner_ ? runner_->bytes() : 0; }
+  // Sets the lag, the progress, and the state of the primary.
+  void Describe(v1::StandbyStatus* status) const;
+  std::optional<uint64_t> PrimaryMillis() const { return time_.Millis(context_.loop->Now()); }
   StandbyProblem problem() const;
 
  private:
   internal::v1::PrimaryAddress Primary();
+  void UpdatePrimaryClock();
   void AskForOffer();
   void OnOffer(const internal::v1::OfferRequest& request, const internal::v1::StandbyOffer& offer);
   absl::Status TakeOffer(const internal::v1::OfferRequest& request,
@@ -46,7 +46,10 @@ class Replicator {
   bool history_lost_ = false;  // a group of the primary has said so
   bool caught_up_ = false;     // the last round was short
   size_t address_ = 0;         // the last one that has responded
+  PrimaryTime time_;
+  const MonotonicTime began_ = context_.loop->Now();
   MonotonicTime asked_at_ = kLongAgo;
+  MonotonicTime responded_at_ = kLongAgo;
   MonotonicTime round_asked_at_ = kLongAgo;
   MonotonicTime next_offer_ = kLongAgo;
   MonotonicTime next_checkpoint_ = kLongAgo;

@@ -48,6 +48,7 @@ void RoleDriver::Tick() {
   if (!context_.history->IsEnabled()) return;
   assigner_.Tick();
   followers_.Tick();
+  takeovers_.Tick();
   const GroupRole role = context_.record().role();
   const bool assigned = assigner_.AllAssigned();
   const bool stopped = role.mode() == GroupRole::STANDBY && hooks_.stop_writers();
@@ -70,6 +71,7 @@ bool RoleDriver::AdoptLostRole() {
            record->clear_round();
            record->clear_intent();
            if (!role.follows()) record->clear_source();
+           if (role.successor() == 0) record->clear_successor();
          });
 }
 
@@ -133,7 +135,10 @@ bool RoleDriver::AdvanceFence() {
         [&context = context_, epoch](InheritedRecord* inherited) {
           if (context.record().role().epoch() != epoch)
             return absl::AbortedError("the role has changed");
-          inherited->Clear();
+          // The cluster's own settings outlast a change of its role.
+          InheritedRecord before = std::exchange(*inherited, {});
+          inherited->mutable_settings()->swap(*before.mutable_settings());
+          inherited->mutable_job_settings()->swap(*before.mutable_job_settings());
           context.facts().FillRecords(inherited->mutable_records());
           inherited->set_timestamp(epoch);
           return absl::OkStatus();
@@ -183,8 +188,13 @@ bool RoleDriver::FinishPromotion() {
       !assigner_.AllAssigned() || !inheritor_.HasTakenOver() ||
       !hooks_.all_reported(context_.loop->Now() - history_recorded_))
     return false;
-  return Log([](const ClusterFacts&, StandbyRecord* changed) {
+  return Log([](const ClusterFacts& facts, StandbyRecord* changed) {
     changed->mutable_promotion()->set_finished(true);
+    if (changed->former_primary().timestamp() != changed->promotion().summary().timestamp()) return;
+    internal::v1::BackupManifest own;
+    facts.FillRecords(&own);
+    *changed->mutable_promoted_settings()->mutable_settings() = own.settings();
+    *changed->mutable_promoted_settings()->mutable_job_settings() = own.job_settings();
   });
 }
 
@@ -199,13 +209,14 @@ v1::StandbyStatus RoleDriver::Describe() const {
   if (status.state() == v1::StandbyStatus::PRIMARY && !assigner_.AllAssigned() &&
       !problem.error.ok())
     status.set_state(v1::StandbyStatus::PROMOTING);
-  status.set_copied_bytes(replicator_.copied_bytes());
+  replicator_.Describe(&status);
   if (status.error().empty() && !problem.error.ok()) {
     status.set_error(ToUtf8(FromAbsl(problem.error.message())));
     status.set_failing_s(
         static_cast<uint64_t>((context_.loop->Now() - problem.since) / std::chrono::seconds(1)));
   }
   followers_.Describe(&status);
+  takeovers_.Describe(&status);
   return status;
 }
 

@@ -7,6 +7,7 @@
 #include "server/controller/standby/inheritor.h"
 #include "server/controller/standby/replicator.h"
 #include "server/controller/standby/role_assigner.h"
+#include "server/controller/standby/takeovers.h"
 
 namespace kvd::node {
 
@@ -19,6 +20,8 @@ struct RoleHooks {
   std::function<bool(Duration)> all_reported;
   // Calls back once: OK if the cluster has no key, and FAILED_PRECONDITION if it has one.
   std::function<void(std::function<void(const absl::Status&)>)> check_empty;
+  // The same for the keys that may have changed after the timestamp.
+  std::function<void(Timestamp, std::function<void(const absl::Status&)>)> check_unchanged;
 };
 
 class RoleDriver {
@@ -31,6 +34,8 @@ class RoleDriver {
 
   const RoleAssigner& assigner() const { return assigner_; }
   Followers& followers() { return followers_; }
+  Takeovers& takeovers() { return takeovers_; }
+  const Replicator& replicator() const { return replicator_; }
   v1::StandbyStatus Describe() const;
 
  private:
@@ -54,6 +59,7 @@ class RoleDriver {
   bool busy_ = false;
   RoleAssigner assigner_{&context_, Waker()};
   Followers followers_{&context_};
+  Takeovers takeovers_{&context_, &assigner_};
   Inheritor inheritor_{&context_, hooks_.schedules, Waker()};
   Replicator replicator_{&context_, Waker()};
   // The epoch in which all groups hid versions, and the controller's time then.

@@ -8,6 +8,7 @@
 #include "server/controller/backup/cluster_facts.h"
 #include "server/controller/records/history_role.h"
 #include "server/controller/standby/record_log.h"
+#include "server/group/replica/primary_clock.h"
 
 namespace kvd::node {
 
@@ -38,6 +39,7 @@ struct StandbyContext {
   std::function<void(const wire::StoreRequest&, const StoreDone&)> serve;
   // Whether authentication is enabled.
   std::function<bool()> authenticates;
+  shard::PrimaryClock* primary_clock;  // the store's
   StandbyLog* log = nullptr;
   InheritedLog* inherited = nullptr;
 

@@ -6,10 +6,11 @@
 #include "kvd/internal/v1/backup_tasks.pb.h"
 #include "kvd/internal/v1/bulk_store.pb.h"
 #include "kvd/internal/v1/rules.pb.h"
-#include "proto/foundation/names/host_port.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
+#include "server/cluster/standby/group_role.h"
 #include "server/cluster/standby/primary_call.h"
+#include "server/cluster/standby/role_message.h"
 #include "server/controller/standby/standby_rules.h"
 #include "server/controller/standby/standby_status.h"
 
@@ -18,44 +19,6 @@ namespace {
 
 absl::Status LeaderChangedError() {
   return absl::UnavailableError("the controller's leader has changed");
-}
-
-absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request, uint64_t cluster_id) {
-  constexpr int kAddressesMax = 16;
-  constexpr size_t kAddressBytesMax = 256;
-  const int count = request.addresses_size();
-  if (count == 0 || count > kAddressesMax)
-    return LimitError("addresses", count == 0 ? 1 : kAddressesMax, static_cast<uint64_t>(count),
-                      "addresses");
-  for (const std::string& address : request.addresses()) {
-    if (address.size() > kAddressBytesMax)
-      return LimitError("address", kAddressBytesMax, address.size(), "bytes");
-    if (absl::Status valid = ParseHostPort(address).status(); !valid.ok()) return valid;
-  }
-  if (request.discard_cluster_id() != 0 && request.discard_cluster_id() != cluster_id) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "--discard-cluster is ", request.discard_cluster_id(),
-        ", but the request was sent to cluster ", cluster_id, "; nothing was changed"));
-  }
-  if (request.history_percent() > 0 && request.history_percent() <= 100) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("history_percent is ", request.history_percent(),
-                                                 ", and must be above 0 and at most 100"));
-}
-
-// With its own code, the caller would take the error for one of this cluster, and try again.
-absl::Status ProbeError(const absl::Status& cause) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      cause.message(),
-      absl::IsUnavailable(cause)
-          ? "; check the address, and that both clusters use TLS with the same CA, or neither does"
-          : ""));
-}
-
-absl::Status OwnStandbyError(const std::string& address) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the cluster at ", address,
-      " is a standby of this one; nothing was changed. To exchange the roles, first run "
-      "kvctl standby promote --planned there"));
 }
 
 absl::Status AbortPlanned(StandbyRecord* record) {
@@ -72,14 +35,19 @@ absl::Status AbortPlanned(StandbyRecord* record) {
   return absl::OkStatus();
 }
 
-absl::Status ForgetFollower(uint64_t cluster_id, StandbyRecord* record) {
-  auto& all = *record->mutable_followers();
-  auto found = std::ranges::find(all, cluster_id, &internal::v1::StandbyFollower::cluster_id);
-  if (found == all.end()) {
-    return absl::NotFoundError(absl::StrCat(
-        "cluster ", cluster_id, " is not a standby of this one: see kvctl standby status"));
+absl::Status RecordIntent(const ClusterFacts& facts, const FollowPlan& plan,
+                          StandbyRecord* record) {
+  const bool primary = record->role().mode() == GroupRole::PRIMARY;
+  if (record->role().epoch() != plan.epoch || (primary && !IsSettledPrimary(*record)))
+    return BusyError("this cluster is changing its role", 100);
+  record->clear_refusal();
+  if (plan.same) {
+    *record->mutable_source()->mutable_primary() = plan.intent.source().primary();
+    record->mutable_source()->set_history_percent(plan.intent.source().history_percent());
+    return absl::OkStatus();
   }
-  all.erase(found);
+  if (primary) BeginFence(facts, record);
+  *record->mutable_intent() = plan.intent;
   return absl::OkStatus();
 }
 
@@ -147,9 +115,17 @@ v1::StandbyStatus StandbyRole::Describe() const {
 }
 
 absl::Status StandbyRole::CheckAllowed(const wire::StoreRequest& request) const {
-  const GroupRole::Mode mode = record().role().mode();
-  if (mode == GroupRole::PRIMARY || !NeedsWritableCluster(request)) return absl::OkStatus();
-  return mode == GroupRole::STANDBY ? shard::StandbyError() : shard::FencingError();
+  if (record().role().mode() == GroupRole::PRIMARY) return absl::OkStatus();
+  const shard::StandbyState state{.role = RoleOf(record().role())};
+  if (NeedsWritableCluster(request)) return state.CheckWritable();
+  const bool reads_present =
+      request.has_submit_job() && request.submit_job().spec().timestamp() == 0;
+  return reads_present ? state.CheckNotReplaced() : absl::OkStatus();
+}
+
+void StandbyRole::FillReport(wire::ReportResponse* report) const {
+  *report->mutable_role() = RoleMessageOf(record());
+  if (driver_) report->set_primary_millis(driver_->replicator().PrimaryMillis().value_or(0));
 }
 
 void StandbyRole::Handle(const internal::v1::StandbyRequest& request, const StoreDone& done) {
@@ -170,6 +146,8 @@ void StandbyRole::Handle(const internal::v1::StandbyRequest& request, const Stor
     if (!status.ok()) return done(status);
     UpdateDriver();
     if (!driver_) return done(LeaderChangedError());
+    if (request.change().has_plan_follow())
+      return DescribePlan(request.change().plan_follow(), done);
     if (request.has_change()) return Change(request.change(), respond);
     if (!request.has_offer()) return reads_.Confirm(respond);
     Offer(request.offer(), done);
@@ -177,19 +155,30 @@ void StandbyRole::Handle(const internal::v1::StandbyRequest& request, const Stor
 }
 
 void StandbyRole::Offer(const internal::v1::OfferRequest& request, const StoreDone& done) {
-  auto respond = [check_empty = request.check_keys() ? hooks_.check_empty : nullptr,
+  auto respond = [this, alive = lifetime_.Observe(), checks = request.check_keys(),
+                  after = Timestamp(request.check_after()),
                   done](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
     if (!offer.ok()) return done(offer.status());
     internal::v1::StandbyResponse response;
     *response.mutable_offer() = *offer;
-    if (check_empty == nullptr) return done(WrapStandby(response));
-    check_empty([response, done](const absl::Status& empty) mutable {
-      if (!empty.ok() && !absl::IsFailedPrecondition(empty)) return done(empty);
-      response.mutable_offer()->set_empty(empty.ok());
+    if (!checks) return done(WrapStandby(response));
+    if (alive.expired()) return done(LeaderChangedError());
+    CheckNothingNewer(after, [response, done](const absl::Status& none) mutable {
+      if (!none.ok() && !absl::IsFailedPrecondition(none)) return done(none);
+      response.mutable_offer()->set_empty(none.ok());
       done(WrapStandby(response));
     });
   };
+  if (request.has_notice()) return driver_->takeovers().Receive(request, respond);
+  if (!request.probe()) driver_->takeovers().NoteFollower(request.nonce());
   driver_->followers().Offer(request, respond);
+}
+
+void StandbyRole::CheckNothingNewer(Timestamp after, const Done& done) {
+  hooks_.check_empty([this, alive = lifetime_.Observe(), after, done](const absl::Status& empty) {
+    if (alive.expired()) return done(LeaderChangedError());
+    after&& absl::IsFailedPrecondition(empty) ? hooks_.check_unchanged(after, done) : done(empty);
+  });
 }
 
 void StandbyRole::Change(const v1::ChangeStandbyRequest& request, const Done& done) {
@@ -199,30 +188,41 @@ void StandbyRole::Change(const v1::ChangeStandbyRequest& request, const Done& do
       status.ok() ? reads_.Confirm(done) : done(status);
     });
   };
-  if (request.has_follow()) {
-    absl::Status valid = CheckFollow(request.follow(), context_.cluster_id.value());
-    return valid.ok() ? Follow(request.follow(), 0, record().role().epoch(), done) : done(valid);
-  }
+  if (request.has_follow()) return Follow(request.follow(), done);
   if (request.has_promote())
-    return update(
-        std::bind_front(&StandbyRole::RecordPromotion, this, request.promote().planned()));
+    return update(std::bind_front(&StandbyRole::RecordPromotion, this, request.promote()));
   if (request.abort()) return update(AbortPlanned);
-  if (request.has_forget()) return update(std::bind_front(ForgetFollower, request.forget()));
+  if (request.has_forget())
+    return update(std::bind_front(&StandbyRole::Forget, this, request.forget()));
   done(absl::InvalidArgumentError("the request has no change"));
 }
 
-absl::Status StandbyRole::RecordPromotion(bool planned, StandbyRecord* record) const {
+absl::Status StandbyRole::Forget(uint64_t cluster_id, StandbyRecord* record) {
+  const bool promoted = driver_ && driver_->takeovers().Forget(cluster_id, record);
+  auto& all = *record->mutable_followers();
+  auto found = std::ranges::find(all, cluster_id, &internal::v1::StandbyFollower::cluster_id);
+  if (found == all.end() && !promoted) {
+    return absl::NotFoundError(absl::StrCat(
+        "cluster ", cluster_id, " is not a standby of this one: see kvctl standby status"));
+  }
+  if (found != all.end()) all.erase(found);
+  return absl::OkStatus();
+}
+
+absl::Status StandbyRole::RecordPromotion(const v1::ChangeStandbyRequest::Promote& request,
+                                          StandbyRecord* record) const {
   const ClusterFacts& facts = context_.facts();
-  if (record->role().mode() == GroupRole::PRIMARY) return absl::OkStatus();
+  if (record->role().mode() == GroupRole::PRIMARY)
+    return request.replace_primary() ? NameSuccessor(facts, record) : absl::OkStatus();
   record->clear_refusal();
-  if (!planned) {
+  if (!request.planned()) {
     // The groups may know of a later round than a recovered controller.
     const bool recovered = record->role().mode() == GroupRole::STANDBY &&
                            record->recovered_at() != facts.recovered_at.value();
     if (recovered &&
         !(driver_ && driver_->assigner().AllAssigned() && !driver_->assigner().NewerRole()))
       return absl::UnavailableError("not all groups have reported their replicated time yet");
-    return Promote(facts, /*forced=*/true, record);
+    return Promote(facts, /*forced=*/true, record, request.replace_primary());
   }
   if (!record->stopped().empty()) {
     return absl::FailedPreconditionError(
@@ -239,99 +239,28 @@ absl::Status StandbyRole::RecordPromotion(bool planned, StandbyRecord* record) c
   return absl::OkStatus();
 }
 
-void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, int address,
-                         uint64_t epoch, const Done& done) {
-  internal::v1::PrimaryAddress primary;
-  primary.add_addresses(request.addresses(address));
-  internal::v1::OfferRequest probe;
-  probe.set_probe(true);
-  for (auto& position : PositionsOf(record(), context_.history->machine().record()))
-    *probe.add_positions() = std::move(position);
-  auto take = [this, alive = lifetime_.Observe(), request, address, primary, done,
-               epoch](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
-    if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
-    if (!offer.ok() && address + 1 < request.addresses_size())
-      return Follow(request, address + 1, epoch, done);
-    if (!offer.ok()) return done(ProbeError(offer.status()));
-    if (std::ranges::count(offer->upstream(), context_.cluster->identity().birth) != 0)
-      return done(OwnStandbyError(request.addresses(address)));
-    if (!offer->delay().empty()) return done(BusyError("the primary " + offer->delay(), 100));
-    if (epoch != record().role().epoch())
-      return done(BusyError("this cluster is changing its role", 100));
-    StandbyRecord::Intent intent;
-    intent.set_common(offer->common());
-    intent.set_discard(request.discard());
-    internal::v1::StandbySource* source = intent.mutable_source();
-    source->mutable_primary()->set_cluster_id(offer->cluster_id());
-    source->mutable_primary()->set_nonce(offer->history().nonce());
-    *source->mutable_primary()->mutable_addresses() = request.addresses();
-    source->set_history_percent(request.history_percent());
-    *source->mutable_history() = offer->history();
-    RecordIntent(std::move(intent), primary, request.discard_cluster_id() != 0, done);
-  };
-  RequestOffer(context_, primary, std::move(probe), std::move(take));
-}
-
-void StandbyRole::RecordIntent(StandbyRecord::Intent intent,
-                               const internal::v1::PrimaryAddress& primary, bool confirmed,
-                               const Done& done) {
-  const ClusterFacts& facts = context_.facts();
-  const bool same = IsFollowing(record()) && !record().has_intent() &&
-                    record().source().primary().nonce() == intent.source().primary().nonce();
-  intent.set_common(ReachableTimestamp(record(), facts, intent.common()));
-  auto change = [this, intent, same, epoch = record().role().epoch()](StandbyRecord* changed) {
-    if (changed->role().epoch() != epoch ||
-        (changed->role().mode() == GroupRole::PRIMARY && !IsSettledPrimary(*changed)))
-      return BusyError("this cluster is changing its role", 100);
-    changed->clear_refusal();
-    if (same) {
-      *changed->mutable_source()->mutable_primary() = intent.source().primary();
-      changed->mutable_source()->set_history_percent(intent.source().history_percent());
-      return absl::OkStatus();
-    }
-    if (changed->role().mode() == GroupRole::PRIMARY) BeginFence(context_.facts(), changed);
-    *changed->mutable_intent() = intent;
-    return absl::OkStatus();
-  };
-  if (same || (intent.discard() && confirmed) || !DiscardsWrites(record(), intent.common()))
-    return log_.Update(change, done);
-
-  // An empty primary usually means that the operator has exchanged the two addresses.
-  const absl::Status exchanged = EmptyPrimaryError(context_.cluster_id.value());
-  auto unless_empty = [this, alive = lifetime_.Observe(), change, done](const Done& refuse) {
-    hooks_.check_empty([this, alive, change, done, refuse](const absl::Status& empty) {
-      if (alive.expired()) return done(LeaderChangedError());
-      empty.ok() ? log_.Update(change, done) : refuse(empty);
-    });
-  };
-  if (intent.discard()) {
-    return AskIfEmpty(primary, done, [=, this](bool primary_is_empty) {
-      if (!primary_is_empty) return log_.Update(change, done);
-      unless_empty([done, exchanged](const absl::Status&) { done(exchanged); });
-    });
-  }
-  auto refuse = [=, this, common = intent.common()] {
-    AskIfEmpty(primary, done, [=](bool primary_is_empty) {
-      done(primary_is_empty ? exchanged : DiscardError(common));
-    });
-  };
-  if (intent.common() != 0) return refuse();
-  unless_empty([done, refuse](const absl::Status& cause) {
-    absl::IsFailedPrecondition(cause) ? refuse() : done(cause);
+void StandbyRole::Follow(const v1::ChangeStandbyRequest::Follow& request, const Done& done) {
+  planner_.Plan(request, [this, done](const absl::StatusOr<FollowPlan>& plan) {
+    if (!plan.ok()) return done(plan.status());
+    if (!plan->refusal.ok()) return done(plan->refusal);
+    log_.Update([this, plan = *plan](
+                    StandbyRecord* record) { return RecordIntent(context_.facts(), plan, record); },
+                done);
   });
 }
 
-void StandbyRole::AskIfEmpty(const internal::v1::PrimaryAddress& primary, const Done& done,
-                             std::function<void(bool)> then) {
-  internal::v1::OfferRequest probe;
-  probe.set_probe(true);
-  probe.set_check_keys(true);
-  RequestOffer(context_, primary, std::move(probe),
-               [this, alive = lifetime_.Observe(), done,
-                then = std::move(then)](const absl::StatusOr<internal::v1::StandbyOffer>& offer) {
-                 if (alive.expired() || !group_->ready()) return done(LeaderChangedError());
-                 offer.ok() ? then(offer->empty()) : done(ProbeError(offer.status()));
-               });
+void StandbyRole::DescribePlan(const v1::ChangeStandbyRequest::Follow& request,
+                               const StoreDone& done) {
+  planner_.Plan(request, [this, done](const absl::StatusOr<FollowPlan>& plan) {
+    if (!plan.ok()) return done(plan.status());
+    internal::v1::StandbyResponse response;
+    *response.mutable_status() = Describe();
+    v1::StandbyStatus::Plan* told = response.mutable_status()->mutable_plan();
+    told->set_discards(plan->discards);
+    told->set_kept(plan->intent.common());
+    told->set_refusal(std::string(plan->refusal.message()));
+    done(WrapStandby(response));
+  });
 }
 
 }  // namespace kvd::node

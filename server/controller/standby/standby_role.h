@@ -6,6 +6,7 @@
 
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/controller/role/leader_role.h"
+#include "server/controller/standby/follow_planner.h"
 #include "server/controller/standby/role_driver.h"
 
 namespace kvd::node {
@@ -19,6 +20,7 @@ class StandbyRole : public LeaderRole {
 
   // Several times a second.
   void Tick() override;
+  bool leads() const { return group_->ready() && driver_.has_value(); }
   // Whether the group has the cluster's role, without which it must not receive a shard.
   bool HasAssigned(GroupId group) const;
 
@@ -29,6 +31,8 @@ class StandbyRole : public LeaderRole {
   v1::StandbyStatus Describe() const;
   // Refuses a request to the controller that needs a primary.
   absl::Status CheckAllowed(const wire::StoreRequest& request) const;
+  // Adds the role, and the primary's time.
+  void FillReport(wire::ReportResponse* report) const;
   const StandbyRecord& record() const { return log_.record(); }
 
  private:
@@ -37,23 +41,19 @@ class StandbyRole : public LeaderRole {
   // Makes the driver agree with the term.
   void UpdateDriver();
   void Change(const v1::ChangeStandbyRequest& request, const Done& done);
-  // Asks the primary's addresses in turn, from `address` on. `epoch` is the role's at the request's
-  // arrival: a slow request must not undo a later promotion.
-  void Follow(const v1::ChangeStandbyRequest::Follow& request, int address, uint64_t epoch,
-              const Done& done);
-  // `primary` has the address that has responded. With `confirmed`, the request names this
-  // cluster's ID, and may discard its keys for an empty primary.
-  void RecordIntent(StandbyRecord::Intent intent, const internal::v1::PrimaryAddress& primary,
-                    bool confirmed, const Done& done);
-  // Calls `then` with whether the primary has no keys, or `done` with an error.
-  void AskIfEmpty(const internal::v1::PrimaryAddress& primary, const Done& done,
-                  std::function<void(bool)> then);
+  void Follow(const v1::ChangeStandbyRequest::Follow& request, const Done& done);
+  void DescribePlan(const v1::ChangeStandbyRequest::Follow& request, const StoreDone& done);
   void Offer(const internal::v1::OfferRequest& request, const StoreDone& done);
-  absl::Status RecordPromotion(bool planned, StandbyRecord* record) const;
+  // OK if the cluster has no key, or none that has changed after the timestamp.
+  void CheckNothingNewer(Timestamp after, const Done& done);
+  absl::Status Forget(uint64_t cluster_id, StandbyRecord* record);
+  absl::Status RecordPromotion(const v1::ChangeStandbyRequest::Promote& request,
+                               StandbyRecord* record) const;
 
   StandbyContext context_;
   const RoleHooks hooks_;
   shard::DataGroup* const group_;
+  FollowPlanner planner_{&context_, &hooks_};
   Term term_;  // of the driver
   std::optional<RoleDriver> driver_;
   Lifetime lifetime_;

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_join.h"
 #include "proto/foundation/base/check.h"
+#include "proto/types/cluster_identity.h"
 #include "proto/types/error.h"
 #include "server/group/state/standby_state.h"
 
@@ -37,6 +39,31 @@ void ExpectFormerPrimary(uint64_t kept, uint64_t promoted, StandbyRecord* record
   follower->set_pin(kept);
   follower->set_history_percent(source.history_percent());
   follower->set_expected_until(promoted + TimestampFromMillis(kExpectedMillis).value());
+}
+
+// Ends the cluster's relation to its primary or its successor.
+void ClearSuperior(StandbyRecord* record) {
+  record->mutable_role()->clear_successor();
+  record->mutable_role()->clear_successor_addresses();
+  record->clear_successor();
+  record->clear_intent();
+  record->clear_round();
+  record->clear_stopped();
+  record->clear_has_only_copy();
+  record->clear_common();
+  record->clear_planned();
+  record->clear_fenced_for();
+}
+
+void RecordTakeover(uint64_t promoted, bool forced, bool replaces, StandbyRecord* record) {
+  internal::v1::Takeover* takeover = record->mutable_former_primary();
+  *takeover->mutable_peer() =
+      record->has_source() ? AllAddressesOf(record->source()) : record->successor().peer();
+  takeover->set_timestamp(promoted);
+  takeover->set_forced(forced);
+  takeover->set_replaces(replaces || !forced);
+  *record->mutable_notified() = *takeover;
+  record->clear_promoted_settings();
 }
 
 }  // namespace
@@ -125,16 +152,16 @@ void BeginFollowing(const ClusterFacts& facts, StandbyRecord* record) {
     return one.nonce() == record->source().primary().nonce();
   };
   followers.erase(std::remove_if(followers.begin(), followers.end(), is_source), followers.end());
-  record->clear_intent();
-  record->clear_round();
-  record->clear_stopped();
-  record->clear_planned();
-  record->clear_fenced_for();
+  ClearSuperior(record);
+  record->clear_former_primary();
+  record->clear_notified();
+  record->clear_promoted_settings();
   record->set_recovered_at(facts.recovered_at.value());
 }
 
-absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* record) {
+absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* record, bool replaces) {
   GroupRole& role = *record->mutable_role();
+  if (role.mode() == GroupRole::FENCING && role.successor() != 0) return shard::FencingError();
   if (role.mode() == GroupRole::STANDBY && !CanBePromoted(*record)) {
     return HasCompleteCopy(*record)
                ? BusyError("this standby is still deleting its discarded writes", 100)
@@ -144,8 +171,9 @@ absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* reco
   }
   if (role.mode() == GroupRole::STANDBY) {
     const uint64_t kept = role.replicated();
-    const uint64_t promoted =
-        std::max({record->written_upto(), record->discarded_upto(), HighestTimestamp(facts)}) + 1;
+    const uint64_t promoted = std::max({record->written_upto(), record->discarded_upto(),
+                                        record->successor().timestamp(), HighestTimestamp(facts)}) +
+                              1;
     // As after the first round that follows a discard.
     if (!record->promotable()) role.set_floor(promoted);
     // A recovered controller may have lost the record of a round.
@@ -164,16 +192,49 @@ absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* reco
       *promotion->mutable_ancestor() = record->source().history();
       ExpectFormerPrimary(kept, promoted, record);
     }
+    if (record->has_source() || record->has_successor())
+      RecordTakeover(promoted, forced, replaces, record);
   }
   NextEpoch(facts, record);
   role.set_mode(GroupRole::PRIMARY);
   role.clear_follows();
   role.clear_replicated();
   record->clear_source();
-  record->clear_intent();
-  record->clear_round();
-  record->clear_stopped();
-  record->clear_planned();
+  ClearSuperior(record);
+  return absl::OkStatus();
+}
+
+absl::Status NameSuccessor(const ClusterFacts& facts, StandbyRecord* record) {
+  KVD_CHECK(record->role().mode() == GroupRole::PRIMARY);
+  if (record->former_primary().replaces()) return absl::OkStatus();
+  if (record->notified().peer().nonce() != record->former_primary().peer().nonce() ||
+      !record->has_notified()) {
+    return absl::FailedPreconditionError(
+        "this cluster has no former primary that it could replace: see kvctl standby status");
+  }
+  // The stores order the roles by their epochs.
+  NextEpoch(facts, record);
+  record->mutable_former_primary()->set_replaces(true);
+  record->mutable_notified()->set_replaces(true);
+  return absl::OkStatus();
+}
+
+absl::Status AcceptSuccessor(const ClusterFacts& facts, const internal::v1::Takeover& successor,
+                             StandbyRecord* record) {
+  GroupRole& role = *record->mutable_role();
+  // A cluster that has learned of a promotion, or has followed the promoted cluster, is itself
+  // promoted at a higher timestamp. A delayed notice therefore cannot replace it again.
+  const uint64_t changed =
+      std::max(record->promotion().summary().timestamp(), record->successor().timestamp());
+  if (facts.version < kSuccessorClusterVersion || role.follows() || record->has_intent() ||
+      successor.timestamp() <= changed)
+    return absl::OkStatus();
+  if (role.mode() == GroupRole::PRIMARY && !IsSettledPrimary(*record))
+    return BusyError("this cluster is changing its role", 100);
+  role.mode() == GroupRole::PRIMARY ? BeginFence(facts, record) : NextEpoch(facts, record);
+  role.set_successor(successor.peer().cluster_id());
+  role.set_successor_addresses(absl::StrJoin(successor.peer().addresses(), ","));
+  *record->mutable_successor() = successor;
   record->clear_fenced_for();
   return absl::OkStatus();
 }
@@ -181,7 +242,7 @@ absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* reco
 void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyRecord* record) {
   record->set_refusal(reason);
   record->clear_intent();
-  if (!record->role().follows() && record->fenced_for() == 0)
+  if (!record->role().follows() && record->fenced_for() == 0 && record->role().successor() == 0)
     Promote(facts, /*forced=*/false, record).IgnoreError();
 }
 
@@ -192,6 +253,7 @@ void CheckState(const StandbyRecord& record) {
   KVD_CHECK((standby || !role.follows()) && (role.follows() || !record.has_source()));
   KVD_CHECK(role.hidden_after() <= role.hidden_upto() && (HidesVersions(role) || !role.purge()));
   KVD_CHECK(!standby || !record.promotable() || HasCompleteCopy(record));
+  KVD_CHECK(role.successor() == 0 || (role.mode() != GroupRole::PRIMARY && !role.follows()));
   if (!record.has_round()) return;
   KVD_CHECK(record.has_source() && !HidesVersions(role));
   KVD_CHECK(record.round().timestamp() > role.replicated());
@@ -204,6 +266,7 @@ void CheckTransition(const StandbyRecord& before, const StandbyRecord& after) {
   KVD_CHECK(role.epoch() >= was.epoch());
   if (role.epoch() > was.epoch()) return;
   KVD_CHECK(role.mode() == was.mode() && role.follows() == was.follows());
+  KVD_CHECK(role.successor() == was.successor());
   KVD_CHECK(role.hidden_upto() == was.hidden_upto() && role.promoted() == was.promoted());
 }
 

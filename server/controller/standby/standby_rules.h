@@ -37,9 +37,16 @@ void BeginFence(const ClusterFacts& facts, StandbyRecord* record);
 void CompleteFence(const ClusterFacts& facts, Timestamp fenced_at, StandbyRecord* record);
 // Carries out the intent. Requires: the cluster is read-only, and hides nothing.
 void BeginFollowing(const ClusterFacts& facts, StandbyRecord* record);
-// Makes the cluster writable. `forced`: its primary may have later writes. FAILED_PRECONDITION
-// without a complete copy.
-absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* record);
+// Makes the cluster writable. `forced`: its primary may have later writes, and is replaced only
+// with `replaces`. FAILED_PRECONDITION without a complete copy.
+absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* record,
+                     bool replaces = false);
+// Names a primary the successor of the cluster that it was promoted from.
+absl::Status NameSuccessor(const ClusterFacts& facts, StandbyRecord* record);
+// Makes the cluster read-only for its successor, unless it has changed its role since that
+// promotion.
+absl::Status AcceptSuccessor(const ClusterFacts& facts, const internal::v1::Takeover& successor,
+                             StandbyRecord* record);
 // For a follow that cannot be carried out.
 void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyRecord* record);
 

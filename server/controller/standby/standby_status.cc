@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/timestamp_text.h"
+#include "server/cluster/standby/role_message.h"
 #include "server/controller/standby/standby_rules.h"
 
 namespace kvd::node {
@@ -39,6 +40,9 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
     status.set_promotable(CanBePromoted(record));
     if (record.has_source()) status.set_lag_ms(MillisOf(now) - MillisOf(std::min(now, replicated)));
   }
+  *status.mutable_role() = RoleMessageOf(record);
+  status.set_has_only_copy(record.has_only_copy());
+  status.set_common(record.common());
   status.set_error(record.stopped());
   status.set_refusal(record.refusal());
   constexpr uint64_t kWarningMillis = uint64_t{24} * 3600 * 1000;
@@ -55,15 +59,15 @@ absl::Status DiscardError(uint64_t kept) {
                 : absl::StrCat("the primary does not have this cluster's writes after ",
                                TimeText(Timestamp(kept)), " (version ", kept, ")"),
       "; nothing was changed. To delete ", kept == 0 ? "all keys of this cluster" : "those writes",
-      ", add --discard"));
+      " permanently, add --discard"));
 }
 
-absl::Status EmptyPrimaryError(uint64_t cluster_id) {
+absl::Status OlderPrimaryError(std::string_view cause, uint64_t cluster_id) {
   return absl::FailedPreconditionError(absl::StrCat(
-      "the primary has no keys, and following it would delete the data of this cluster; nothing "
-      "was changed. The addresses may be exchanged: --connect names the standby, and the argument "
-      "of follow names the primary. To delete this cluster's data permanently, add --discard "
-      "--discard-cluster ",
+      std::string(cause),
+      ", and following it would delete data that only this cluster has; nothing was changed. The "
+      "addresses may be exchanged: --connect names the standby, and the argument of follow names "
+      "the primary. To delete this cluster's data permanently, add --discard --discard-cluster ",
       cluster_id));
 }
 

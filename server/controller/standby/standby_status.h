@@ -12,7 +12,8 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
 // Refuses a follow that would discard the writes after `kept`; 0: all.
 absl::Status DiscardError(uint64_t kept);
 
-// Refuses a follow that would discard the data of cluster `cluster_id` for a primary without keys.
-absl::Status EmptyPrimaryError(uint64_t cluster_id);
+// Refuses a follow that would discard the data of cluster `cluster_id` for a primary that is empty
+// or older. `cause` begins the message.
+absl::Status OlderPrimaryError(std::string_view cause, uint64_t cluster_id);
 
 }  // namespace kvd::node

@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "proto/foundation/version/version.h"
+#include "proto/types/role_text.h"
 #include "server/controller/backup/schedule_role.h"
 #include "server/controller/cluster/controller_health.h"
 #include "server/controller/standby/standby_role.h"
@@ -157,6 +158,11 @@ void CollectStandby(const v1::StandbyStatus& status, service::Metrics* metrics) 
 
 void CollectCluster(node::Node* node, const service::ClusterService& cluster,
                     service::Metrics* metrics) {
+  for (auto kind : {v1::ClusterRole::PRIMARY, v1::ClusterRole::STANDBY, v1::ClusterRole::READ_ONLY,
+                    v1::ClusterRole::REPLACED}) {
+    metrics->Set("kvd_cluster_role", "1 for the cluster's role, as this store knows it",
+                 node->role().kind() == kind ? 1 : 0, {{"role", RoleName(kind)}});
+  }
   metrics->SetTotal("kvd_requests_forwarded_total", "Requests forwarded to another store",
                     static_cast<double>(node->dispatcher().forwarded()));
   metrics->SetTotal("kvd_migration_bytes_total",

@@ -47,6 +47,7 @@ absl::Status ToEtcdError(const absl::Status& status) {
     case ErrorReason::kDiskFull: return NoSpace();
     case ErrorReason::kOutcomeUnknown:
       return Unavailable("request timed out, possibly due to previous leader failure");
+    case ErrorReason::kReplaced: return status;
     default: return {status.code(), status.message()};
   }
 }

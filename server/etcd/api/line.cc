@@ -93,7 +93,8 @@ void Waiter::Look() {
     watch_ = api().hub().Add({.key = kvs[0].key(),
                               .from = revision + 1,
                               .on_events = look_again,
-                              .on_compacted = look_again},
+                              .on_compacted = look_again,
+                              .on_replaced = look_again},
                              revision);
   });
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/foundation/base/budget.h"
+#include "proto/types/error.h"
 #include "server/admission/stream_memory.h"
 
 namespace kvd::etcd {
@@ -121,6 +122,11 @@ void WatchHub::Fetch(const wire::EtcdQuery::Events& asked, const std::shared_ptr
   *query.mutable_events() = asked;
   auto take = [this, asked, page, done](absl::StatusOr<wire::EtcdAnswer>& answer) {
     if (client_->stopped()) return;
+    if (ReasonOf(answer.status()) == ErrorReason::kReplaced) {
+      EndReplaced(asked.from(), answer.status());
+      page->set_upto(asked.from() - 1);
+      return done(page.get(), page->upto());
+    }
     if (!answer.ok()) {
       retries_.push_back(client_->loop()->After(kFetchPause, [this, asked, page, done] {
         auto ran = std::move(retries_.front());
@@ -213,6 +219,18 @@ void WatchHub::Cancel(WatchId id, int64_t compact_revision) {
   EntryPtr entry = found->second;
   Remove(id);
   entry->watch.on_compacted(compact_revision);
+}
+
+void WatchHub::EndReplaced(int64_t revision, const absl::Status& error) {
+  std::vector<std::pair<WatchId, EntryPtr>> ended;
+  for (const auto& [id, entry] : entries_) {
+    if (Delivered(id) + 1 >= revision) ended.emplace_back(id, entry);
+  }
+  for (const auto& [id, entry] : ended) {
+    if (!entries_.contains(id)) continue;
+    Remove(id);
+    if (entry->watch.on_replaced) entry->watch.on_replaced(error);
+  }
 }
 
 void WatchHub::CatchUp(WatchId id, const EntryPtr& entry) {

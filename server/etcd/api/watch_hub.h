@@ -34,6 +34,8 @@ struct Watch {
   std::function<void(int64_t)> on_compacted;
   // Runs a read of this watch alone in a turn of its owner. Null: reads need no turn.
   std::function<void(Task)> run_in_turn = nullptr;
+  // The cluster has been replaced, and has no further events. The watch has been removed.
+  std::function<void(const absl::Status&)> on_replaced = nullptr;
 };
 
 class WatchHub {
@@ -82,6 +84,8 @@ class WatchHub {
   void AwaitTurn(std::deque<WatchId>* queue);
   void CatchUp(WatchId id, const EntryPtr& entry);
   void Cancel(WatchId id, int64_t compact_revision);
+  // Ends the watches that have all events before the revision.
+  void EndReplaced(int64_t revision, const absl::Status& error);
   void NoteDelivery();
 
   KeyspaceClient* const client_;

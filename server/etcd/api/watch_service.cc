@@ -116,7 +116,8 @@ class WatchStream : public Exchange {
          open.request.prev_kv(), [this](size_t bytes) { return MayDeliver(bytes); },
          [this, id](const Events& events, int64_t revision) { OnEvents(id, events, revision); },
          [this, id](int64_t revision) { OnCompacted(id, revision); },
-         [this](Task read) { RunInTurn(std::move(read)); }},
+         [this](Task read) { RunInTurn(std::move(read)); },
+         [this, id](const absl::Status& error) { Close(id, AsGoError(error)); }},
         now.revision());
     if (open.request.progress_notify() && progress_timer_ == nullptr) NotifyLater();
   }

@@ -81,7 +81,7 @@ Gateway::Result Gateway::Handle(const HttpRequest& request, const Wake& wake) {
   const std::string& path = request.path;
   std::optional<std::string_view> route = WithoutVersion(path);
   Method method = route ? MethodAt(*route) : nullptr;
-  std::optional<Probe> probe = ProbeOf(request);
+  std::optional<Probe> probe = ProbeOf(request, role_());
   if (method == nullptr && !probe && path != "/version" && path != "/metrics")
     return HttpResponse{404, kHttpTextType, route ? "Not Found\n" : "404 page not found\n"};
   if (request.method != (method != nullptr ? "POST" : "GET"))

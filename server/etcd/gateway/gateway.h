@@ -24,11 +24,17 @@ class Gateway final : public service::HttpHandler {
 
   // Renders /metrics, on the HTTP server's thread.
   using Metrics = std::function<std::string()>;
+  // Returns the cluster's role, on that thread.
+  using Role = std::function<kvd::v1::ClusterRole::Kind()>;
 
   // `server` lives on `loop`. Both must outlive the cancellations that are posted to the loop when
   // the HTTP server stops. `has_tls`: the store has a certificate.
-  Gateway(Loop* loop, CallServer* server, bool has_tls, Metrics metrics)
-      : loop_(loop), server_(server), has_tls_(has_tls), metrics_(std::move(metrics)) {}
+  Gateway(Loop* loop, CallServer* server, bool has_tls, Metrics metrics, Role role)
+      : loop_(loop),
+        server_(server),
+        has_tls_(has_tls),
+        metrics_(std::move(metrics)),
+        role_(std::move(role)) {}
 
   Result Handle(const service::HttpRequest& request, const Wake& wake) override;
   service::HttpResponse Reject(const absl::Status& error) override;
@@ -41,6 +47,7 @@ class Gateway final : public service::HttpHandler {
   CallServer* const server_;
   const bool has_tls_;
   const Metrics metrics_;
+  const Role role_;
 };
 
 }  // namespace kvd::etcd

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "proto/types/role_text.h"
 
 namespace kvd::etcd {
 namespace {
@@ -24,12 +25,16 @@ struct LivenessTask final : service::HttpTask {
 
 }  // namespace
 
-std::optional<Probe> ProbeOf(const service::HttpRequest& request) {
+std::optional<Probe> ProbeOf(const service::HttpRequest& request, kvd::v1::ClusterRole::Kind role) {
   const std::set<std::string> query = absl::StrSplit(request.query, '&');
   if (request.path == "/health") {
+    // A primary responds exactly as etcd does.
+    const bool named =
+        role != kvd::v1::ClusterRole::PRIMARY && role != kvd::v1::ClusterRole::KIND_UNSPECIFIED;
+    const std::string field = named ? absl::StrCat(R"(,"role":")", RoleName(role), "\"") : "";
     return Probe{!query.contains("serializable=true"),
-                 {.body = R"({"health":"true"})"},
-                 {.code = 503, .body = "{\"health\":\"false\"}\n"}};
+                 {.body = absl::StrCat(R"({"health":"true")", field, "}")},
+                 {.code = 503, .body = absl::StrCat(R"({"health":"false")", field, "}\n")}};
   }
   if (request.path != "/livez" && request.path != "/readyz") return std::nullopt;
   const bool quorum = request.path == "/readyz" && !query.contains("exclude=linearizable_read");

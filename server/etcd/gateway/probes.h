@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "kvd/v1/common.pb.h"
 #include "proto/foundation/runtime/loop.h"
 #include "server/http/http_handler.h"
 
@@ -18,7 +19,7 @@ struct Probe {
 };
 
 // Nothing for other paths.
-std::optional<Probe> ProbeOf(const service::HttpRequest& request);
+std::optional<Probe> ProbeOf(const service::HttpRequest& request, kvd::v1::ClusterRole::Kind role);
 
 // Passes if `loop` runs. etcd reads its local replica instead, but a store may have none.
 std::unique_ptr<service::HttpTask> MakeLivenessTask(Loop* loop, Probe probe,

@@ -14,6 +14,10 @@ namespace {
 // passed, before it relies on wall clocks.
 constexpr Duration kVotersTimeout = milliseconds(2000);
 
+// How long the leader of a standby's group then waits for the primary's time. Afterwards it does
+// not count the period in which no replica was running.
+constexpr Duration kPrimaryTimeTimeout = std::chrono::seconds(15);
+
 // Of a peer's response. The average round trip is seconds for a while after a pause of the peer,
 // which would then continue the clock from an earlier time.
 constexpr Duration kTransitMax = milliseconds(50);
@@ -156,13 +160,26 @@ bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
   return false;
 }
 
+uint64_t ExpiryHandler::ReferenceMillis() const {
+  const ExpiringRecord& last = replica_.meta.expiring;
+  // A new clock begins at the time of the wall clocks.
+  if (!replica_.UsesPrimaryClock() || (last.millis == 0 && !expiring_.known()))
+    return replica_.host->MedianWallMillis(replica_.group);
+  if (std::optional<uint64_t> millis = replica_.PrimaryMillis()) return kPrimaryTimeBit | *millis;
+  if (!expiring_.known() || !IsPrimaryTime(last.wall_ms)) return kPrimaryTimeBit;
+  return last.wall_ms + expiring_.Millis(replica_.loop->Now()) - last.millis;
+}
+
 ClockReadings ExpiryHandler::ReadClocks() {
   const raft::Core& core = replica_.host->core(replica_.group);
   ClockReadings readings;
   readings.self = core.id();
   readings.life = core.life();
   readings.now = replica_.loop->Now();
-  readings.wall_ms = replica_.host->MedianWallMillis(replica_.group);
+  readings.wall_ms = ReferenceMillis();
+  readings.awaits_primary = readings.wall_ms == kPrimaryTimeBit &&
+                            IsPrimaryTime(replica_.meta.expiring.wall_ms) &&
+                            readings.now < led_since_ + kPrimaryTimeTimeout;
   for (const auto& [peer, progress] : core.progress()) {
     Duration transit = std::min(progress.round_trip / 2, kTransitMax);
     readings.peers.push_back(

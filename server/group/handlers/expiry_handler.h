@@ -49,6 +49,8 @@ class ExpiryHandler final : public CommandHandler {
                                               storage::WriteBatch& batch);
   void ExecuteClock(Timestamp timestamp, storage::WriteBatch& batch);
   bool NeedsExpiringClock(const Command& command) const;
+  // The time that measures a period in which no replica runs.
+  uint64_t ReferenceMillis() const;
   ClockReadings ReadClocks();
   // Returns whether the leader knows the expiry clock's time, which it then has proposed too.
   bool ResumeExpiringClock();

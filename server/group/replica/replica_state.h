@@ -13,6 +13,7 @@
 #include "server/group/replica/applied_times.h"
 #include "server/group/replica/command_handler.h"
 #include "server/group/replica/group_options.h"
+#include "server/group/replica/primary_clock.h"
 #include "server/group/replica/touched_keys.h"
 #include "server/group/usage/quota_guard.h"
 #include "server/storage/engine/disk_guard.h"
@@ -40,6 +41,13 @@ struct ReplicaState {
   // Whether new keys expire by the expiry clock, not by timestamps.
   bool HasExpiringClock() const {
     return cluster_version >= kExpiryWriteClusterVersion || meta.expiring.millis != 0;
+  }
+  // Whether the primary's time takes the place of the wall clocks.
+  bool UsesPrimaryClock() const {
+    return meta.standby.role.follows && cluster_version >= kPrimaryClockClusterVersion;
+  }
+  std::optional<uint64_t> PrimaryMillis() const {
+    return primary_clock != nullptr ? primary_clock->Millis(loop->Now()) : std::nullopt;
   }
   storage::MvccReader reader() const { return {engine, group, meta.outputs.overlay()}; }
   absl::Status NotLeader() const;
@@ -98,6 +106,7 @@ struct ReplicaState {
   Verifier* verifier = nullptr;
   Rebuilder* rebuilder = nullptr;
   const storage::DiskGuard* disk = nullptr;
+  const PrimaryClock* primary_clock = nullptr;
   LoopDisk loop_disk;
   bool attached = false;  // if false, the host may have been destroyed
 

@@ -39,6 +39,12 @@ std::optional<int64_t> ZeroByMarks(const ExpiringRecord& last, const ClockReadin
   return std::nullopt;
 }
 
+// 0 if the two times are of different clocks.
+uint64_t MillisBetween(uint64_t earlier_ms, uint64_t later_ms) {
+  const bool comparable = IsPrimaryTime(earlier_ms) || later_ms < kPrimaryTimeBit;
+  return comparable && later_ms > earlier_ms ? later_ms - earlier_ms : 0;
+}
+
 }  // namespace
 
 void EncodeMarks(Writer& w, const std::vector<ClockMark>& marks) {
@@ -90,9 +96,9 @@ bool ExpiringClock::Resume(const ExpiringRecord& last, const ClockReadings& read
     bool all_heard =
         std::all_of(readings.peers.begin(), readings.peers.end(),
                     [](const ClockReadings::Peer& peer) { return !peer.votes || peer.life != 0; });
-    if (last.millis != 0 && wait && !all_heard) return false;
+    if (last.millis != 0 && ((wait && !all_heard) || readings.awaits_primary)) return false;
     by_wall_ = last.millis != 0;
-    uint64_t passed = readings.wall_ms > last.wall_ms ? readings.wall_ms - last.wall_ms : 0;
+    uint64_t passed = MillisBetween(last.wall_ms, readings.wall_ms);
     zero_us = Zero(readings.now, std::max<uint64_t>(last.millis + passed, 1));
   }
   // It never falls behind what the log has said.

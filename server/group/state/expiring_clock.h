@@ -6,6 +6,8 @@
 // its own, or, having started since, by that of any other replica that has run all along. Only if
 // none has, wall clocks tell how much time has passed: the lower median of the voters'.
 //
+// A standby uses its primary's time instead of the wall clocks.
+//
 // Error: replicas' clocks are compared by messages, to half of a round trip. The log hears of them
 // again once they have drifted apart by 50 ms.
 #pragma once
@@ -27,6 +29,11 @@ namespace kvd::shard {
 using storage::EndOf;
 using storage::ExpiryAt;
 using storage::kEndsByClock;
+
+// From cluster version 24, this bit of a `wall_ms` marks the time of a standby's primary. Without
+// other bits, that time is unknown.
+inline constexpr uint64_t kPrimaryTimeBit = uint64_t{1} << 62;
+inline bool IsPrimaryTime(uint64_t wall_ms) { return wall_ms > kPrimaryTimeBit; }
 
 // What one process of a replica subtracts from its own clock.
 struct ClockMark {
@@ -64,6 +71,7 @@ struct ClockReadings {
   MonotonicTime now;
   uint64_t wall_ms = 0;  // the voters' median
   std::vector<Peer> peers;
+  bool awaits_primary = false;  // `wall_ms` is unknown, and may soon be known
 };
 
 // Where the peers' clocks stand. An answer tells it, less the time that it was under way: of
@@ -84,7 +92,8 @@ class ExpiringClock {
   void Restart() { zero_us_.reset(); }
   bool known() const { return zero_us_.has_value(); }
   // Goes on from what the log says. False: some voters were not heard of yet that may know, and
-  // `wait` is set. Where wall clocks had to tell, by_wall() holds.
+  // `wait` is set; or the readings await the primary's time. Where wall clocks had to tell,
+  // by_wall() holds.
   bool Resume(const ExpiringRecord& last, const ClockReadings& readings, bool wait);
   bool by_wall() const { return by_wall_; }
   // Requires: known().

@@ -1,45 +1,72 @@
 #include "server/group/state/standby_state.h"
 
+#include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 
 namespace kvd::shard {
 namespace {
 
+constexpr uint8_t kHasSuccessorBit = 0x80;
+
 void EncodeClusterRole(Writer& w, const ClusterRole& role) {
   w.Fixed64(role.epoch);
-  w.Byte(static_cast<uint8_t>(role.mode));
+  w.Byte(static_cast<uint8_t>(role.mode) | (role.successor ? kHasSuccessorBit : 0));
   w.Fixed64(role.replicated.value());
   w.Fixed64(role.floor.value());
   EncodeInterval(w, role.hidden);
   w.Byte(role.purge ? 1 : 0);
   w.Byte(role.follows ? 1 : 0);
   w.Fixed64(role.promoted.value());
+  if (!role.successor) return;
+  w.Fixed64(role.successor.value());
+  w.Bytes(role.successor_addresses);
 }
 
 bool DecodeClusterRole(Reader& r, ClusterRole* role) {
-  *role = {.epoch = r.Fixed64(),
-           .mode = static_cast<ClusterRole::Mode>(r.Byte()),
+  const uint64_t epoch = r.Fixed64();
+  const uint8_t mode = r.Byte();
+  *role = {.epoch = epoch,
+           .mode = static_cast<ClusterRole::Mode>(mode & ~kHasSuccessorBit),
            .replicated = Timestamp(r.Fixed64()),
            .floor = Timestamp(r.Fixed64()),
            .hidden = DecodeInterval(r),
            .purge = r.Byte() != 0,
            .follows = r.Byte() != 0,
            .promoted = Timestamp(r.Fixed64())};
+  if ((mode & kHasSuccessorBit) != 0) {
+    role->successor = ClusterId(r.Fixed64());
+    role->successor_addresses = r.Bytes();
+  }
   return r.ok() && role->mode <= ClusterRole::Mode::kStandby;
 }
 
 }  // namespace
 
 absl::Status StandbyError() {
-  return absl::FailedPreconditionError(
-      "this cluster is a read-only standby: use its primary, or see kvctl standby status");
+  return WithReason(
+      absl::FailedPreconditionError(
+          "this cluster is a read-only standby: use its primary, or see kvctl standby status"),
+      ErrorReason::kReadOnly);
 }
 
 absl::Status FencingError() { return BusyError("the cluster is becoming read-only", 50); }
 
+absl::Status ReplacedError(ClusterId successor, std::string_view addresses) {
+  return WithReason(absl::FailedPreconditionError(absl::StrCat(
+                        "this cluster has been replaced by cluster ", successor.value(), " at ",
+                        std::string(addresses), ", which is now the primary")),
+                    ErrorReason::kReplaced);
+}
+
 absl::Status StandbyState::CheckWritable() const {
   if (writable()) return absl::OkStatus();
-  return is_standby() ? StandbyError() : FencingError();
+  if (!is_standby()) return FencingError();
+  return role.successor ? CheckNotReplaced() : StandbyError();
+}
+
+absl::Status StandbyState::CheckNotReplaced() const {
+  if (!role.successor) return absl::OkStatus();
+  return ReplacedError(role.successor, role.successor_addresses);
 }
 
 void EncodeInterval(Writer& w, const TimeInterval& interval) {

@@ -1,7 +1,8 @@
 // A data group's part in the role of its cluster, and the command that changes it. See
 // docs/internals/standby/roles.md. From cluster version 20. Values; pure codecs.
 //
-//   role  = epoch, mode (1 B), replicated, floor, hidden, purge (1 B), follows (1 B), promoted
+//   role  = epoch, mode (1 B), replicated, floor, hidden, purge (1 B), follows (1 B), promoted,
+//           and if bit 7 of the mode is set: successor (8 B), its addresses (bytes)
 //   state = role, fenced_at, pending_revision (varint), count (varint), { discarded }
 //   step  = role, keyspace (1 B), rows (bytes), buckets in all (varint), count (varint),
 //           { number (varint), count (varint), { lease ID, TTL (signed varints) } }
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "proto/foundation/base/ids.h"
 #include "proto/foundation/encoding/codec.h"
 #include "server/group/etcd/lease_buckets.h"
 #include "server/storage/mvcc/time_interval.h"
@@ -38,6 +40,8 @@ struct ClusterRole {
   bool purge = false;    // no further hidden version can arrive
   bool follows = false;  // kStandby: the data is another cluster's
   Timestamp promoted;    // of the last promotion after following
+  ClusterId successor;   // from cluster version 24; 0: the cluster has not been replaced
+  std::string successor_addresses;
 
   bool IsNewerThan(const ClusterRole& other) const {
     return std::tie(epoch, purge, replicated) >
@@ -58,6 +62,8 @@ struct StandbyState {
   bool has_copy() const { return !is_standby() || role.replicated != kNothingReplicated; }
   // OK, or the error for a client's write.
   absl::Status CheckWritable() const;
+  // OK, or the error for a read of the present.
+  absl::Status CheckNotReplaced() const;
 };
 
 enum class KeyspaceKind : uint8_t { kNone = 0, kDefault = 1, kNamed = 2 };
@@ -75,6 +81,8 @@ struct StandbyStep {
 // The errors of a write to a cluster that is a standby, or is about to become one.
 absl::Status StandbyError();
 absl::Status FencingError();
+// The error of a write, or of a read of the present, at a cluster that has a successor.
+absl::Status ReplacedError(ClusterId successor, std::string_view addresses);
 
 void EncodeInterval(Writer& w, const TimeInterval& interval);
 TimeInterval DecodeInterval(Reader& r);

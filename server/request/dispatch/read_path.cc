@@ -28,6 +28,18 @@ bool ReadsLongRange(const RequestItem& item, const ResponseItem& partial) {
          (scan.limit() == 0 || scan.limit() > kShortLimitMax);
 }
 
+// A replaced cluster serves only reads that claim nothing about the present: those at a timestamp,
+// the snapshot scans of exports and backups, and the serializable reads of etcd's API.
+absl::Status CheckCurrent(const RequestItem& item, const Route& route) {
+  const shard::StandbyState& standby = route.here->meta().standby;
+  if (!standby.role.successor) return absl::OkStatus();
+  const v1::ReadOptions& read = ReadOptionsOf(item);
+  const bool past = read.timestamp() != 0 ||
+                    (item.has_scan() && read.consistency() == v1::ReadOptions::SNAPSHOT) ||
+                    (item.has_etcd_read() && read.consistency() == v1::ReadOptions::BOUNDED_STALE);
+  return past ? absl::OkStatus() : standby.CheckNotReplaced();
+}
+
 }  // namespace
 
 bool ReadPath::AnswerAtOnce(const RequestItem& item, ResponseItem* out,
@@ -45,7 +57,7 @@ bool ReadPath::AnswerFrom(const Route& route, const RequestItem& item, ResponseI
   if (route.here == nullptr || !spec.ok()) return false;
   spec->on_follower = !item.get().header().forwarded();
   auto point = route.here->reads().TryPrepare(*spec);
-  if (!point) return false;
+  if (!point || !CheckCurrent(item, route).ok()) return false;
   KVD_FAULT_POINT(kReadPrepared);
   bool served;
   {
@@ -119,7 +131,8 @@ void ReadPath::Read(const RequestPtr& request, const Route& route,
   }
   KVD_FAULT_POINT(kReadPrepared);
   ResponseItem out;
-  absl::Status status = CheckScanExpiry(request->item, route);
+  absl::Status status = CheckCurrent(request->item, route);
+  if (status.ok()) status = CheckScanExpiry(request->item, route);
   bool whole = true, first = request->pieces == nullptr;
   if (status.ok()) {
     bool scan = request->item.has_scan() && !request->item.scan().probe();

@@ -166,6 +166,9 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
       return ReadPage(query.page(), reader, meta.safe_point, answer->mutable_page());
     case EtcdQuery::kTxn: return ReadTxn(query, reader, answer);
     case EtcdQuery::kEvents:
+      if (meta.standby.is_standby() && meta.standby.role.successor &&
+          query.events().from() > meta.etcd.revision)
+        return meta.standby.CheckNotReplaced();
       return ReadEvents(query.events(), *group, reader, answer->mutable_events());
     case EtcdQuery::kTimeToLive:
       return ReadLease(query.time_to_live(), reader,

@@ -104,6 +104,8 @@ class NodeStore {
     options_.node.program_version = kProgramClusterVersion;
   }
 
+  // For the next process.
+  void set_wall_offset_ms(int64_t offset) { options_.wall_offset_ms = offset; }
   // The next process is started at `address`, and told to join at `seeds`.
   void MoveTo(Node address, std::vector<std::string> seeds);
 

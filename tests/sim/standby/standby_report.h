@@ -15,6 +15,9 @@ class StandbyReport {
     kPromotionUnderFaults,
     kPromotionDuringCopy,  // of all keys, after the primary had released its history
     kAbortedPromotion,
+    kReplacedPrimary,
+    kTwoPrimaries,
+    kExchangedAddresses,
     kLostWrite,  // acknowledged by a primary after the time that a forced promotion kept
     kRollback,   // of a former primary, without a copy of all keys
     kRepeatedCopy,

@@ -18,9 +18,19 @@ WorldOptions SiteOptions(uint64_t seed, Scheduler* scheduler) {
           .scheduler = scheduler};
 }
 
-v1::ChangeStandbyRequest PromotionRequest(bool planned) {
+v1::ChangeStandbyRequest PromotionRequest(bool planned, bool replaces = false) {
   v1::ChangeStandbyRequest request;
   request.mutable_promote()->set_planned(planned);
+  request.mutable_promote()->set_replace_primary(replaces);
+  return request;
+}
+
+v1::ChangeStandbyRequest FollowRequest(Site* primary) {
+  v1::ChangeStandbyRequest request;
+  request.mutable_follow()->set_discard(true);
+  request.mutable_follow()->set_history_percent(100);
+  for (const std::string& address : primary->PeerAddresses())
+    request.mutable_follow()->add_addresses(address);
   return request;
 }
 
@@ -76,7 +86,10 @@ bool StandbyRun::RunReign() {
   Elapse(0, hasty ? 200 : 2000);
   if (!hasty && random_.Chance(0.2)) AbortPromotion();
   if (!hasty && primary_->HasShortRetention() && random_.Chance(0.4)) LoseHistory();
-  const Status::Promotion promotion = Promote(/*planned=*/!hasty && random_.Chance(0.45));
+  if (random_.Chance(0.2)) ExchangeAddresses(primary_, standby_);
+  const bool planned = !hasty && random_.Chance(0.45);
+  const bool replaces = planned || random_.Chance(0.5);
+  const Status::Promotion promotion = Promote(planned, replaces);
   const MonotonicTime promoted = Now();
   standby_->traffic().ReadAll();
   standby_->traffic().ReadAll(Timestamp(promotion.timestamp() - 1));
@@ -86,8 +99,11 @@ bool StandbyRun::RunReign() {
   if (request && request->version > began && request->version <= Timestamp(promotion.kept()))
     standby_->traffic().Repeat(*request);
   Elapse(100, 1500);
+  if (replaces && standby_->traffic().HasWriteAfter(Timestamp(promotion.timestamp())))
+    ExchangeAddresses(standby_, primary_);
   for (Site* site : {primary_, standby_}) site->StopClients();
   StopFaults();
+  CheckRoles(replaces);
   for (Site* site : {primary_, standby_}) site->Settle(/*verify=*/false);
   CheckReign(promotion, promoted);
   std::swap(primary_, standby_);
@@ -131,12 +147,8 @@ StandbyRun::Status StandbyRun::Insist(Site* site,
 
 bool StandbyRun::Follow(bool hasty) {
   Trace("follow");
-  v1::ChangeStandbyRequest request;
-  request.mutable_follow()->set_discard(true);
+  v1::ChangeStandbyRequest request = FollowRequest(primary_);
   request.mutable_follow()->set_discard_cluster_id(kCluster.value());
-  request.mutable_follow()->set_history_percent(100);
-  for (const std::string& address : primary_->PeerAddresses())
-    request.mutable_follow()->add_addresses(address);
   Insist(standby_, request, [](const Status& status) { return !status.addresses().empty(); });
   bool copied = false;
   discarded_upto_ = Timestamp();
@@ -188,7 +200,7 @@ void StandbyRun::LoseHistory() {
   }
 }
 
-v1::StandbyStatus::Promotion StandbyRun::Promote(bool planned) {
+v1::StandbyStatus::Promotion StandbyRun::Promote(bool planned, bool replaces) {
   Trace(planned ? "planned promotion" : "forced promotion");
   if (!planned && random_.Chance(0.5)) {
     standby_->world().network().peer_cut = holds_cut_ = true;
@@ -197,7 +209,7 @@ v1::StandbyStatus::Promotion StandbyRun::Promote(bool planned) {
   const absl::StatusOr<Status> before = standby_->Ask();
   if (!planned && before.ok() && before->state() == Status::COPYING)
     report_.Count(StandbyReport::kPromotionDuringCopy);
-  const Status status = Insist(standby_, PromotionRequest(planned),
+  const Status status = Insist(standby_, PromotionRequest(planned, replaces),
                                [](const Status& now) { return now.state() == Status::PRIMARY; });
   KVD_CHECK(!planned || !status.promotion().forced());
   KVD_CHECK_MSG(!before.ok() || status.promotion().kept() >= before->replicated(),
@@ -206,6 +218,28 @@ v1::StandbyStatus::Promotion StandbyRun::Promote(bool planned) {
                                             : StandbyReport::kPlannedPromotion);
   if (faults_) report_.Count(StandbyReport::kPromotionUnderFaults);
   return status.promotion();
+}
+
+void StandbyRun::ExchangeAddresses(Site* newer, Site* older) {
+  Trace("a follow with exchanged addresses");
+  // A request without a response is checked too: the cluster must remain the primary.
+  const absl::Status status = newer->Ask(FollowRequest(older)).status();
+  KVD_CHECK_MSG(!status.ok(), "a cluster follows an older one: " + newer->Describe());
+  if (absl::IsFailedPrecondition(status)) report_.Count(StandbyReport::kExchangedAddresses);
+}
+
+void StandbyRun::CheckRoles(bool replaces) {
+  Insist(standby_, {}, [replaces](const Status& now) {
+    KVD_CHECK_MSG(now.role().kind() == v1::ClusterRole::PRIMARY, now.ShortDebugString());
+    return !now.replacement_pending() && now.other_primaries().empty() == replaces;
+  });
+  Insist(primary_, {}, [replaces](const Status& now) {
+    const bool replaced = now.role().kind() == v1::ClusterRole::REPLACED;
+    KVD_CHECK_MSG(replaced == replaces, now.ShortDebugString());
+    return now.other_primaries().empty() == replaces;
+  });
+  report_.Count(replaces ? StandbyReport::kReplacedPrimary : StandbyReport::kTwoPrimaries);
+  if (replaces) primary_->traffic().ExpectRefusals();
 }
 
 void StandbyRun::CheckReign(const Status::Promotion& promotion, MonotonicTime promoted) {

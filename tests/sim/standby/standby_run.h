@@ -29,7 +29,11 @@ class StandbyRun {
   bool Follow(bool hasty);
   void AbortPromotion();
   void LoseHistory();
-  Status::Promotion Promote(bool planned);
+  Status::Promotion Promote(bool planned, bool replaces);
+  // The operator tells the cluster with the newer data to follow the other one.
+  void ExchangeAddresses(Site* newer, Site* older);
+  // Each cluster knows of the other one. Requires: no faults.
+  void CheckRoles(bool replaces);
   void CheckReign(const Status::Promotion& promotion, MonotonicTime promoted);
   // Repeats the request until the status satisfies `done`. The faults end if that takes long.
   Status Insist(Site* site, const std::optional<v1::ChangeStandbyRequest>& change,

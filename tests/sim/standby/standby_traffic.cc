@@ -1,5 +1,7 @@
 #include "tests/sim/standby/standby_traffic.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
 #include "tests/sim/harness/sim_session.h"
@@ -89,7 +91,7 @@ void StandbyTraffic::Submit(client::RequestItem item, const std::string& key) {
     --pending_;
     const absl::Status& status = response.status();
     KVD_CHECK_MSG(!absl::IsInternal(status) && !absl::IsInvalidArgument(status), status.ToString());
-    if (status == shard::StandbyError()) report_.Count(StandbyReport::kRefusedWrite);
+    if (ReasonOf(status) == ErrorReason::kReadOnly) report_.Count(StandbyReport::kRefusedWrite);
     if (!status.ok()) return;
     const Timestamp version(response->has_batch() ? response->batch().version()
                                                   : response->write().version());
@@ -122,6 +124,23 @@ void StandbyTraffic::IncrementWithIdentity() {
   Call(item, [this, item](const v1::WriteResponse& response) {
     repeatable_ = {item, Timestamp(response.version())};
   });
+}
+
+void StandbyTraffic::ExpectRefusals() {
+  client::RequestItem get, put;
+  get.mutable_get()->set_key(AnyKey());
+  put.mutable_put()->set_key(AnyKey());
+  for (const client::RequestItem& item : {get, put}) {
+    ++pending_;
+    session_.Submit(item, loop_.Now() + kCallDeadline, [this](const auto& response) {
+      --pending_;
+      KVD_CHECK_MSG(!response.ok(), "a replaced cluster has served a request");
+    });
+  }
+}
+
+bool StandbyTraffic::HasWriteAfter(Timestamp timestamp) const {
+  return std::ranges::any_of(writes_, [&](const Write& one) { return one.version > timestamp; });
 }
 
 void StandbyTraffic::Repeat(Repeatable request) {

@@ -41,6 +41,10 @@ class StandbyTraffic {
   // Sends another cluster's request again, which must not be executed twice.
   void Repeat(Repeatable request);
 
+  // Reads and writes a key of a replaced cluster. Neither may succeed.
+  void ExpectRefusals();
+
+  bool HasWriteAfter(Timestamp timestamp) const;
   // The acknowledged writes since the last call.
   std::vector<Write> TakeWrites() { return std::exchange(writes_, {}); }
   const std::vector<Write>& writes() const { return writes_; }

@@ -8,6 +8,7 @@
 #include "client/kvctl/text/format.h"
 #include "proto/foundation/version/version.h"
 #include "proto/types/error.h"
+#include "proto/types/role_text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -78,6 +79,12 @@ std::string ClusterVersionText(const StoreAnswers& answers) {
                       " once these stores are upgraded: ", older);
 }
 
+// Empty if no store tells the role.
+std::string NewestRoleText(const StoreAnswers& answers) {
+  const v1::ClusterRole role = NewestRole(answers);
+  return role.kind() == v1::ClusterRole::KIND_UNSPECIFIED ? "" : "  " + Escape(RoleText(role));
+}
+
 // Empty if no copy is in progress.
 std::string CopiesText(const StoreAnswers& answers) {
   std::vector<std::vector<std::string>> rows = {
@@ -106,6 +113,18 @@ bool IsRefusal(const absl::Status& status) {
          ReasonOf(status) == ErrorReason::kRateLimited;
 }
 
+v1::ClusterRole NewestRole(const StoreAnswers& answers) {
+  // A role from a data group lists no standbys.
+  auto rank = [](const v1::ClusterRole& role) {
+    return std::tuple(role.epoch(), role.kind(), role.standby_ids_size());
+  };
+  v1::ClusterRole newest;
+  for (const auto& [store, answer] : answers) {
+    if (answer.ok() && rank(answer->role()) > rank(newest)) newest = answer->role();
+  }
+  return newest;
+}
+
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json) {
   Commits commits;
   for (const auto& [store, answer] : answers) {
@@ -132,8 +151,8 @@ std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& a
     }
   }
   if (!json)
-    return absl::StrCat("cluster ", members.cluster_id(), ClusterVersionText(answers), "\n",
-                        Table(rows), CopiesText(answers));
+    return absl::StrCat("cluster ", members.cluster_id(), ClusterVersionText(answers),
+                        NewestRoleText(answers), "\n", Table(rows), CopiesText(answers));
   return absl::StrCat("{\"cluster_id\": \"", members.cluster_id(), "\", \"stores\": [", objects,
                       "]}\n");
 }

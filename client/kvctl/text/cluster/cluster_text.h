@@ -16,6 +16,9 @@ using StoreAnswers = std::map<uint64_t, absl::StatusOr<v1::StatusResponse>>;
 // Whether a store is running, but has refused the caller, or could not check its credentials.
 bool IsRefusal(const absl::Status& status);
 
+// The cluster's role, from the store with the latest knowledge.
+v1::ClusterRole NewestRole(const StoreAnswers& answers);
+
 // Of every store of `members`. Each answer that is there holds a group.
 std::string StatusText(const v1::MembersResponse& members, const StoreAnswers& answers, bool json);
 std::string GroupText(const v1::GroupStatus& group, bool json);

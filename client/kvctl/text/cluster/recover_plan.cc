@@ -122,6 +122,8 @@ RecoveryPlan PlanRecovery(const v1::MembersResponse& members, const StoreAnswers
                           const std::set<uint64_t>& groups) {
   RecoveryPlan plan;
   plan.cluster = members.cluster_id();
+  const v1::ClusterRole role = NewestRole(answers);
+  plan.standbys.assign(role.standby_ids().begin(), role.standby_ids().end());
   std::map<uint64_t, std::vector<Survivor>> found;
   for (uint64_t group : groups) found[group];
   for (const auto& store : members.stores()) {

@@ -50,6 +50,7 @@ struct RecoveryPlan {
   std::set<uint64_t> removed;                   // stores that some store knows to be removed
   std::map<uint64_t, uint64_t> whole;  // groups with a majority, and who leads; 0: nobody yet
   std::vector<LostGroup> lost;         // the controller's first
+  std::vector<uint64_t> standbys;      // their cluster IDs
   std::vector<std::string> commands;   // in order
 
   // Null if the group is not lost.

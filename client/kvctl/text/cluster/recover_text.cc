@@ -116,7 +116,9 @@ std::string WholeText(const RecoveryPlan& plan) {
 }
 
 std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
-  std::vector<std::string> unreachable, whole, lost;
+  std::vector<std::string> unreachable, whole, lost, standbys;
+  standbys.reserve(plan.standbys.size());
+  for (uint64_t id : plan.standbys) standbys.push_back(std::to_string(id));
   for (const auto& [store, why] : plan.unreachable)
     unreachable.push_back(
         absl::StrCat("{\"store_id\": ", store, ", \"error\": ", JsonText(why), "}"));
@@ -141,7 +143,8 @@ std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
   return absl::StrCat("{\"cluster_id\": \"", plan.cluster, "\", \"unreachable\": [",
                       absl::StrJoin(unreachable, ", "), "], \"whole\": [",
                       absl::StrJoin(whole, ", "), "], \"lost\": [", absl::StrJoin(lost, ", "),
-                      "], \"commands\": ", JsonTextArray(plan.commands), "}\n");
+                      "], \"standbys\": ", JsonTextArray(standbys),
+                      ", \"commands\": ", JsonTextArray(plan.commands), "}\n");
 }
 
 }  // namespace
@@ -159,6 +162,14 @@ std::string PlanText(const RecoveryPlan& plan, uint64_t group, bool json) {
     any = true;
   }
   if (!any) return out + "nothing to recover\n";
+  if (!plan.standbys.empty()) {
+    absl::StrAppend(
+        &out, "\nThis cluster has a standby (cluster ", Ids(plan.standbys),
+        "), which may have writes that a recovery loses.\n"
+        "To keep them, run kvctl standby promote --replace-primary against the standby instead.\n"
+        "After a recovery, the standby stops and keeps them: its kvctl health tells how to save "
+        "them.\n");
+  }
   if (plan.commands.empty()) return out;
   absl::StrAppend(
       &out,

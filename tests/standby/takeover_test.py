@@ -1,0 +1,132 @@
+"""The roles of two clusters after a promotion, as operators, probes and watchers see them."""
+import os
+import pty
+import shutil
+import subprocess
+import unittest
+import urllib.error
+import urllib.request
+
+import grpc
+
+from rpc import Caller
+from sites import Site
+from stores import until
+
+
+def probe(port, path):
+    try:
+        response = urllib.request.urlopen(f"http://127.0.0.1:{port}{path}")
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response.status, response.read().decode().strip()
+
+
+def role(site):
+    return probe(site.port(1) + 1, "/primary")
+
+
+def cluster_id(site):
+    return Caller(site.address()).call("Cluster.Members").cluster_id
+
+
+class Takeover(unittest.TestCase):
+    def setUp(self):
+        self.primary, self.standby = (self.enterContext(Site(1)) for _ in range(2))
+        self.primary.ctl("put", "order/1", "paid")
+        self.standby.follow(self.primary)
+
+    def test_a_replaced_primary_names_its_successor_and_gives_up_its_data(self):
+        primary, standby = self.primary, self.standby
+        until(lambda: role(standby) == (503, "standby"))
+        self.assertEqual(role(primary), (200, "primary"))
+        self.assertIn('"role":"standby"', probe(standby.port(("etcd", 1)), "/health")[1])
+        self.assertIn(f"standby of cluster {cluster_id(primary)}", standby.ctl("status"))
+        primary.stop(1)
+        self.assertIn("has not learned",
+                      standby.attempt("standby", "promote", "--replace-primary").stderr)
+        standby.freeze()
+        primary.start(1)
+        version = primary.now()
+        primary.ctl("put", "order/2", "only here")
+        watch = primary.spawn(*primary.kvctl(), "watch", "order/", "--since", version, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        etcd = Caller(primary.address(("etcd", 1)))
+        standby.thaw()
+        successor = f"replaced by cluster {cluster_id(standby)} at {standby.address()}"
+        self.assertRegex(watch.communicate(timeout=60)[0], f"only here(?s:.*){successor}")
+        for words in (["put", "a", "b"], ["get", "order/1"], ["get", "order/1", "--stale"],
+                      ["scan"], ["sql", "SELECT * FROM \"order/\""]):
+            self.assertIn(successor, primary.refusal(*words), words)
+        with self.assertRaisesRegex(grpc.RpcError, successor):
+            etcd.call("KV.Range", key=b"a")
+        self.assertEqual(probe(primary.port(("etcd", 1)), "/health"),
+                         (503, '{"health":"false","role":"replaced"}'))
+        self.assertEqual([role(primary), role(standby)], [(503, "replaced"), (200, "primary")])
+        self.assertIn('kvd_cluster_role{role="replaced"} 1', primary.metrics())
+        until(lambda: f"role=replaced successor={cluster_id(standby)}" in primary.log(1))
+        self.assertEqual([primary.troubles(), standby.troubles()], [{"cluster-replaced"}, set()])
+        self.assertIn("order/2", primary.ctl("diff", "--since", version))
+        self.assertIn("only here", primary.ctl("export", "-"))
+        primary.ctl("backup", "create", primary.home / "backups")
+        standby.ctl("put", "order/3", "paid")
+        self.assertIn("addresses may be exchanged",
+                      standby.refusal("standby", "follow", primary.addresses(), "--discard"))
+        primary.follow(standby, "--discard")
+        self.assertEqual(primary.json("scan"), standby.json("scan"))
+
+    def promote_on_a_terminal(self, answer):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, answer)
+        subprocess.run(list(map(str, [*self.standby.kvctl(), "standby", "promote"])), timeout=60,
+                       stdin=terminal, stdout=terminal, stderr=terminal, check=False)
+        return os.read(keyboard, 4096).decode()
+
+    def test_a_drill_is_reported_by_both_clusters_and_stops_neither(self):
+        primary, standby = self.primary, self.standby
+        until(lambda: standby.role()["primary_responds"])
+        self.assertIn("was not confirmed", self.promote_on_a_terminal(b"n\n"))
+        self.assertEqual(standby.role()["state"], "FOLLOWING")
+        self.promote_on_a_terminal(b"y\n")
+        until(lambda: primary.troubles() == standby.troubles() == {"two-primaries"})
+        primary.ctl("put", "order/2", "paid")
+        # The promoted cluster has no write of its own, so it is the older one.
+        self.assertRegex(primary.refusal("standby", "follow", standby.addresses(), "--discard"),
+                         "1 write to 1 key(?s:.*)addresses may be exchanged")
+        standby.ctl("standby", "forget", cluster_id(primary))
+        primary.ctl("standby", "forget", cluster_id(standby))
+        self.assertEqual(primary.troubles() | standby.troubles(), set())
+
+    def test_both_clusters_report_writes_that_only_the_standby_has(self):
+        primary, standby = self.primary, self.standby
+        directory, copy = primary.home / "1", primary.home / "copy"
+        primary.stop(1)
+        subprocess.run(["cp", "-a", directory, copy], check=True)
+        primary.start(1)
+        primary.ctl("put", "order/2", "paid")
+        standby.catch_up(primary)
+        primary.stop(1)
+        shutil.rmtree(directory)
+        copy.rename(directory)
+        primary.start(1)
+        until(lambda: "only copy" in standby.ctl("health", code=None))
+        until(lambda: "standby-ahead" in primary.troubles())
+        primary.ctl("put", "order/3", "paid")
+        self.assertIn("--discard-cluster",
+                      standby.refusal("standby", "follow", primary.addresses(), "--discard"))
+        self.assertIn("order/2", standby.ctl("export", "-"))
+
+    def test_a_feed_continues_at_the_successor(self):
+        primary, standby = self.primary, self.standby
+        words = ["changes", "order/", "--to", primary.home / "feed"]
+        feed = primary.spawn(*primary.kvctl(), *words, "--since", primary.now(), text=True,
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        until((primary.home / "feed").exists)
+        standby.ctl("standby", "promote", "--planned")
+        self.assertIn(standby.address(), feed.communicate(timeout=60)[0])
+        standby.ctl("put", "order/2", "paid")
+        standby.ctl(*words, "--limit", 1)
+        self.assertIn("order/2", (primary.home / "feed/changes-00000001.jsonl").read_text())
