@@ -16,7 +16,7 @@ def lasting(rows):
 
 
 def etcd_pairs(cluster, keyspace):
-    response = read(etcd_caller(cluster, keyspace), "KV.Range", **EVERYTHING)[0]
+    response = read(etcd_caller(cluster, keyspace), "KV.Range", serializable=True, **EVERYTHING)[0]
     return response.header.revision, list(response.kvs)
 
 

@@ -56,7 +56,10 @@ void Takeovers::OnResponse(const Takeover& notified, const StandbyOffer& offer) 
   response_ = {notified.timestamp(), context_.loop->Now(), writable,
                replaced && offer.delay().empty()};
   if (replaced && !response_.replaced) next_notice_ = response_.at + kUrgentNoticeInterval;
-  const bool ends = offer.forgotten() || std::ranges::count(offer.upstream(), own) != 0;
+  // A cluster that only intends to follow may still become writable again.
+  const bool follows = std::ranges::count(offer.upstream(), own) != 0 &&
+                       (kind == v1::ClusterRole::STANDBY || !offer.has_role());
+  const bool ends = offer.forgotten() || follows;
   if (!ends && (replaced || !offer.has_superior())) return;
   context_.log->Update([notified, ends, superior = offer.superior()](StandbyRecord* record) {
     if (record->notified().timestamp() != notified.timestamp()) return absl::OkStatus();

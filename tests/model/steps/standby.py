@@ -33,6 +33,8 @@ def promote_standby(world, forget):
     world.shell.run("at_standby kvctl standby promote")
     require_equal(rows(world, "at_standby"), rows(world, ""), "the promoted cluster's keys")
     world.shell.run("at_standby kvctl put a/tail discarded")
+    plan = world.shell.run('at_standby kvctl standby follow "$KVCTL_CONNECT" --discard --dry-run')
+    require_equal(plan.out.startswith("would discard"), True, "the plan of a follow")
     for standby in world.json("standby", "status")[0]["standbys"] if forget else []:
         world.kvctl("standby", "forget", standby["cluster_id"])
     compare_standby(world)
