@@ -18,9 +18,8 @@ absl::Status NoCopyError(const ReplicaState& replica) {
 }
 
 // A bounded-stale read lets an application bound the lag of a standby.
-absl::Status CheckStandbyLag(const ReplicaState& replica, Duration staleness_max) {
-  if (!replica.meta.standby.role.follows || staleness_max == Duration::max())
-    return absl::OkStatus();
+absl::Status CheckStandbyLag(const ReplicaState& replica, const ReadSpec& spec) {
+  if (!replica.meta.standby.role.follows || spec.any_lag) return absl::OkStatus();
   const std::optional<uint64_t> now_ms =
       replica.UsesPrimaryClock() ? replica.PrimaryMillis() : replica.loop->WallMillis();
   if (!now_ms && !replica.leads) return replica.NotLeader();
@@ -31,7 +30,7 @@ absl::Status CheckStandbyLag(const ReplicaState& replica, Duration staleness_max
         100);
   }
   const uint64_t lag_ms = *now_ms - std::min(*now_ms, MillisOf(replica.meta.ReadTime()));
-  const auto bound_ms = static_cast<uint64_t>(staleness_max / milliseconds(1));
+  const auto bound_ms = static_cast<uint64_t>(spec.staleness_max / milliseconds(1));
   if (lag_ms <= bound_ms) return absl::OkStatus();
   if (!replica.leads) return replica.NotLeader();
   return absl::FailedPreconditionError(
@@ -48,8 +47,7 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   if (!replica_.serves()) return callback(replica_.NotLeader());
   if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
   if (spec.consistency == Consistency::kBoundedStale) {
-    if (absl::Status lag = CheckStandbyLag(replica_, spec.staleness_max); !lag.ok())
-      return callback(lag);
+    if (absl::Status lag = CheckStandbyLag(replica_, spec); !lag.ok()) return callback(lag);
     bool fresh = replica_.loop->Now() - replica_.host->core(replica_.group).fresh_as_of() <=
                  spec.staleness_max;
     if (fresh) return callback(ReadPoint{replica_.meta.ReadTime(), std::nullopt});

@@ -21,6 +21,8 @@ struct ReadSpec {
   bool of_leader = false;
   // Whether a follower may serve a linearizable read.
   bool on_follower = false;
+  // Whether `staleness_max` bounds only the replica, and not the lag of a standby.
+  bool any_lag = false;
 };
 
 // The timestamp of a read. Confirm it after reading and before responding.

@@ -89,6 +89,7 @@ bool ExpiryHandler::IsIdle() {
 
 bool ExpiryHandler::Stamp(Command* command) {
   if (!NeedsExpiringClock(*command)) return true;
+  if (command->kind == CommandKind::kStandby) round_ = command->timestamp;
   if (!ResumeExpiringClock()) return false;
   command->expiring_ms = expiring_.Millis(replica_.loop->Now());
   return true;
@@ -162,9 +163,12 @@ bool ExpiryHandler::NeedsExpiringClock(const Command& command) const {
 
 uint64_t ExpiryHandler::ReferenceMillis() const {
   const ExpiringRecord& last = replica_.meta.expiring;
-  // A new clock begins at the time of the wall clocks.
-  if (!replica_.UsesPrimaryClock() || (last.millis == 0 && !expiring_.known()))
-    return replica_.host->MedianWallMillis(replica_.group);
+  if (!replica_.UsesPrimaryClock()) return replica_.host->MedianWallMillis(replica_.group);
+  // A new clock begins at this time, and clients see its values as expiry times.
+  if (last.millis == 0 && !expiring_.known()) {
+    return replica_.PrimaryMillis().value_or(
+        MillisOf(std::max(round_, replica_.meta.standby.role.replicated)));
+  }
   if (std::optional<uint64_t> millis = replica_.PrimaryMillis()) return kPrimaryTimeBit | *millis;
   if (!expiring_.known() || !IsPrimaryTime(last.wall_ms)) return kPrimaryTimeBit;
   return last.wall_ms + expiring_.Millis(replica_.loop->Now()) - last.millis;

@@ -65,6 +65,7 @@ class ExpiryHandler final : public CommandHandler {
   // Of a leader.
   ExpiringClock expiring_;
   PeerClocks peer_clocks_;
+  Timestamp round_;  // of the last versions with a TTL that a standby has received
   bool expire_proposed_ = false;
   RecordDeletions deletions_;
   bool reads_wait_ = false;

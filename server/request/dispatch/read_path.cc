@@ -91,6 +91,7 @@ void ReadPath::ExecuteRead(const RequestPtr& request, const Route& route, bool r
   if (!spec.ok()) return routing_.Refuse(request, route, spec.status());
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
   if (request->item.etcd_read().any_staleness()) spec->staleness_max = Duration::max();
+  spec->any_lag = request->item.has_etcd_read();
   spec->of_leader = request->item.multi_get().tell_unchanged();
   spec->on_follower = FollowerMayServe(*request, route);
   request->BeginReplication(context_.loop, route.here->host());

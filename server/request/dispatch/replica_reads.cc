@@ -203,7 +203,9 @@ absl::Status ReadGet(Loop* loop, const RequestItem& item, const Route& route, Ti
   response->mutable_version()->clear_crc32c();
   if (const Timestamp expiry = (*found)->version.expiry) {
     const uint64_t wall_ms = loop->WallMillis();
-    const uint64_t clock_ms = route.here->handlers().expiry.ExpiringMillis().value_or(wall_ms);
+    const shard::GroupMeta& meta = route.here->meta();
+    const uint64_t clock_ms = route.here->handlers().expiry.ExpiringMillis().value_or(
+        meta.standby.role.follows ? meta.expiring.millis : wall_ms);
     response->set_ttl_ms(std::max<uint64_t>(
         shard::RemainingMillis(expiry, clock_ms, TimestampFromMillis(wall_ms)), 1));
   }
