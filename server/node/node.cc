@@ -153,6 +153,7 @@ void Node::Tick() {
   roles_.Tick();
   if (backup_agent_ != nullptr) backup_agent_->Tick();
   if (station_ != nullptr) station_->Tick();
+  kept_responses_.Tick();
   role_.Tick();
   reporter_.Tick();
   standing_.Tick(reporter_.reported());
@@ -168,7 +169,13 @@ void Node::Handle(wire::StoreRequest request, StoreDone done) {
     return done(absl::UnavailableError(absl::StrCat(
         "store ", options_.store.value(), " is at this address, not store ", store.value())));
   }
-  Route(request, done);
+  if (request.piece_bytes() == 0) return Route(request, done);
+  Route(request, [this, alive = context_.lifetime, bytes = request.piece_bytes(),
+                  done = std::move(done)](absl::StatusOr<wire::StoreResponse> response) {
+    if (response.ok() && !alive.expired())
+      response = kept_responses_.Cut(*std::move(response), bytes);
+    done(std::move(response));
+  });
 }
 
 // The switch has no default, so a field of StoreRequest without a case fails the build.
@@ -210,6 +217,7 @@ void Node::Route(const wire::StoreRequest& request, const StoreDone& done) {
     case Case::kSetStoreLabel:
     case Case::kPin: return roles_.AskDesk(request, done);
     case Case::kStandby: return RouteStandby(request.standby(), done);
+    case Case::kPiece: return done(kept_responses_.Serve(request.piece()));
     case Case::kStanding: return ReportStanding(request, done);
     case Case::kIssued: {
       wire::StoreResponse response;

@@ -12,6 +12,7 @@
 #include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/periodic_timer.h"
 #include "server/cluster/jobs/job_station.h"
+#include "server/cluster/routing/kept_responses.h"
 #include "server/node/background_pacer.h"
 #include "server/node/controller_roles.h"
 #include "server/node/group_requests.h"
@@ -130,6 +131,7 @@ class Node : public NodeEvents {
       context_, {&lanes_, &identity_, &standing_, &recovery_, &garbage_, importer_.get(), &role_}};
   GroupRequests requests_{context_, importer_.get(), &reporter_};
   BackgroundPacer pacer_{context_};
+  KeptResponses kept_responses_{context_.loop};
   std::unique_ptr<backup::Agent> backup_agent_;
   std::unique_ptr<JobStation> station_;
   PeriodicTimer tick_;

@@ -1,4 +1,4 @@
-// Promotions of a simulated standby whose clocks are wrong, and the roles afterwards.
+// A simulated standby with wrong clocks or a slow link, and the roles after its promotion.
 #include "gtest/gtest.h"
 #include "server/controller/standby/standby_role.h"
 #include "tests/sim/scenarios/scenario_world.h"
@@ -108,6 +108,20 @@ TEST_F(Takeover, ATtlOmitsTheDowntimeOfAStandbyWithoutItsPrimary) {
   EXPECT_LE(extension, std::chrono::seconds(60));
 }
 
+TEST_F(Takeover, AStandbyTellsThePrimarysExpiryTimes) {
+  Site behind(Options(3, &primary_.world().scheduler()), &report_);
+  behind.Connect(&primary_, milliseconds(20));
+  Elapse(10);
+  Restart(&behind, -kHourMillis, 1);
+  Follow(&behind, &primary_);
+  client::RequestItem get;
+  get.mutable_get()->set_key("session");
+  auto expiry_ms = [&](Site* site) {
+    return static_cast<double>(MillisOf(Timestamp(Ask(site, get)->get().version().expires_at())));
+  };
+  EXPECT_NEAR(expiry_ms(&behind), expiry_ms(&primary_), 2'000);
+}
+
 TEST_F(Takeover, TheLagDoesNotDependOnTheStandbysClock) {
   for (int64_t offset_ms : {-kHourMillis, kHourMillis}) {
     Restart(&standby_, offset_ms, 1);
@@ -187,6 +201,57 @@ TEST_F(Takeover, ARetryAtAFormerPrimaryHasNoDefiniteOutcome) {
       item, [&](const client::ResponseItem& response) { refusal = service::ErrorOf(response); });
   ASSERT_TRUE(world.Await([&] { return refusal.has_value(); }));
   EXPECT_EQ(ReasonOf(*refusal), ErrorReason::kSessionExpired) << *refusal;
+}
+
+class SlowLink : public Takeover {
+ protected:
+  static constexpr uint64_t kValueBytes = 8'000'000;
+
+  PeerLink& link() { return standby_.world().network().peer; }
+  // Returns the version of a value that does not compress.
+  uint64_t PutLargeValue() {
+    client::RequestItem put;
+    put.mutable_put()->set_key("large");
+    put.mutable_put()->mutable_value()->resize(kValueBytes);
+    for (char& byte : *put.mutable_put()->mutable_value()) byte = static_cast<char>(random_.Next());
+    return Ask(&primary_, put).value().write().version();
+  }
+  void AwaitCopy(uint64_t version) {
+    Await(&standby_, [version](const Status& now) { return now.replicated() >= version; });
+  }
+
+  Random random_{1};
+};
+
+TEST_F(SlowLink, ALargeValueIsSentOnce) {
+  link().delay = milliseconds(150);
+  link().bytes_per_second = 250'000;
+  link().bytes = 0;
+  const uint64_t version = PutLargeValue();
+  Elapse(20);
+  EXPECT_TRUE(standby_.Ask()->primary_responds()) << "the offers are not held up";
+  AwaitCopy(version);
+  EXPECT_LT(link().bytes, kValueBytes * 1.05);
+}
+
+TEST_F(SlowLink, ATransferContinuesAfterAnInterruption) {
+  link().bytes_per_second = 500'000;
+  link().bytes = 0;
+  const uint64_t version = PutLargeValue();
+  Elapse(10);
+  CutLink(true);
+  Elapse(8);
+  CutLink(false);
+  AwaitCopy(version);
+  EXPECT_LT(link().bytes, kValueBytes * 1.2);
+}
+
+TEST_F(SlowLink, ATransferIsRepeatedIfThePrimaryRestarts) {
+  link().bytes_per_second = 1'000'000;
+  const uint64_t version = PutLargeValue();
+  Elapse(3);
+  Restart(&primary_, 0, 1);
+  AwaitCopy(version);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
 #include "proto/types/error.h"
+#include "server/cluster/routing/piece_caller.h"
 #include "server/cluster/routing/routing.h"
 #include "server/cluster/routing/store_caller.h"
 
@@ -36,10 +37,11 @@ class GroupCaller {
   // To the store at an address, whichever of the cluster it is.
   void ToAddress(const std::string& address, wire::StoreRequest request, Duration timeout,
                  StoreDone done);
-  // To a store of another cluster. The request is sent as it is.
+  // To a store of another cluster. The request keeps its cluster ID, and `timeout` applies to the
+  // first piece of the response.
   void ToOtherCluster(const std::string& address, wire::StoreRequest request, Duration timeout,
                       StoreDone done) {
-    caller_->Call(address, std::move(request), timeout, Guard(std::move(done)));
+    pieces_.Call(address, std::move(request), timeout, std::move(done));
   }
   // To whoever leads. `timeout` is for each store that is asked on the way. `once`: it must not be
   // carried out twice, so nobody else is asked after one that did not answer.
@@ -50,6 +52,7 @@ class GroupCaller {
   // Nobody is called back any more.
   void Close() {
     lifetime_.End();
+    pieces_.Close();
     timer_.reset();
   }
 
@@ -94,6 +97,7 @@ class GroupCaller {
   std::function<void(wire::Who*)> who_;
   std::vector<std::weak_ptr<Call>> calls_;
   std::unique_ptr<Timer> timer_;
+  PieceCaller pieces_{loop_, caller_};
   Lifetime lifetime_;
 };
 

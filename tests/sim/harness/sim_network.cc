@@ -60,7 +60,14 @@ void SimNetwork::Carry(Node from, Node to, bool may_double, const std::function<
       continue;
     }
     Duration queued{};
-    if (bytes != 0 && bandwidths.contains(to)) {
+    if (from == PeerLink::kNode) {
+      peer.bytes += bytes;
+      const MonotonicTime now = scheduler_->now();
+      peer.busy_until = std::max(peer.busy_until, now);
+      if (peer.bytes_per_second != 0)
+        peer.busy_until += TimeToTransfer(bytes, peer.bytes_per_second);
+      queued = peer.busy_until - now;
+    } else if (bytes != 0 && bandwidths.contains(to)) {
       MonotonicTime now = scheduler_->now(), &until = busy_until_[to];
       until = std::max(until, now) + TimeToTransfer(bytes, bandwidths[to]);
       queued = until - now;
@@ -141,20 +148,22 @@ void SimCaller::Ask(
   const Node store = there->Reached(NodeAt(std::string(local)));
   const Node to = remote ? PeerLink::kNode : store;
   auto alive = std::weak_ptr<bool>(alive_);
-  network_->Carry(self_, to, false,
-                  [alive, to, there, store, arrive = std::move(arrive), finish, network = network_,
-                   self = self_, loop = loop_] {
-                    std::function<void(absl::StatusOr<Answer>)> answer =
-                        [network, to, self, alive, loop, finish](absl::StatusOr<Answer> told) {
-                          network->Carry(to, self, false, [alive, loop, finish, told] {
-                            if (alive.expired()) return;
-                            loop->Post([finish, told] { finish(told); });
-                          });
-                        };
-                    // Refused by a machine whose process is down: the caller learns it.
-                    if (!arrive(&there->endpoints[store], answer))
-                      answer(absl::UnavailableError("connection refused"));
-                  });
+  network_->Carry(
+      self_, to, false,
+      [alive, to, there, store, arrive = std::move(arrive), finish, network = network_,
+       self = self_, loop = loop_] {
+        std::function<void(absl::StatusOr<Answer>)> answer = [network, to, self, alive, loop,
+                                                              finish](absl::StatusOr<Answer> told) {
+          auto deliver = [alive, loop, finish, told] {
+            if (!alive.expired()) loop->Post([finish, told] { finish(told); });
+          };
+          const bool sized = to == PeerLink::kNode && told.ok();
+          network->Carry(to, self, false, deliver, sized ? told->ByteSizeLong() : 0);
+        };
+        // Refused by a machine whose process is down: the caller learns it.
+        if (!arrive(&there->endpoints[store], answer))
+          answer(absl::UnavailableError("connection refused"));
+      });
 }
 
 void SimCaller::Call(const std::string& address, client::RequestItem item, Duration timeout,

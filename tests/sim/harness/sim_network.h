@@ -43,6 +43,11 @@ struct PeerLink {
   static constexpr Node kNode = 900;  // stands for all stores of the other cluster
   SimNetwork* network = nullptr;
   Duration delay{};  // each way, in addition to the usual one
+  // The bytes of responses that it carries per second; 0: unlimited. A response that its caller has
+  // given up still occupies the link.
+  uint64_t bytes_per_second = 0;
+  MonotonicTime busy_until = kLongAgo;
+  uint64_t bytes = 0;  // of all responses
 };
 
 class SimNetwork {

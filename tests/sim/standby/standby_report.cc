@@ -28,6 +28,7 @@ constexpr const char* kStandbyEventNames[] = {
     "lost disks",
     "damaged states",
     "full disks",
+    "slow links",
     "clock jumps",
     "waits for a clock",
 };

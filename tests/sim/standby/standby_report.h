@@ -32,6 +32,7 @@ class StandbyReport {
     kLostDisk,
     kDamagedState,
     kFullDisk,
+    kSlowLink,
     kClockJump,
     kClockWait,  // ends the seed early
     kEventCount,

@@ -50,6 +50,10 @@ StandbyRun::StandbyRun(uint64_t seed, bool verbose, StandbyReport* report)
   const Duration delay = milliseconds(random_.Chance(0.5) ? 0 : random_.Below(80));
   first_.Connect(&second_, delay);
   second_.Connect(&first_, delay);
+  if (!random_.Chance(0.2)) return;
+  report_.Count(StandbyReport::kSlowLink);
+  for (Site* site : {&first_, &second_})
+    site->world().network().peer.bytes_per_second = random_.Between(20'000, 200'000);
 }
 
 void StandbyRun::Run() {
@@ -84,12 +88,14 @@ bool StandbyRun::RunReign() {
   const bool hasty = random_.Chance(0.15);
   if (!Follow(hasty)) return false;
   Elapse(0, hasty ? 200 : 2000);
+  if (random_.Chance(0.2)) ExchangeAddresses(primary_, standby_);
   if (!hasty && random_.Chance(0.2)) AbortPromotion();
   if (!hasty && primary_->HasShortRetention() && random_.Chance(0.4)) LoseHistory();
-  if (random_.Chance(0.2)) ExchangeAddresses(primary_, standby_);
   const bool planned = !hasty && random_.Chance(0.45);
-  const bool replaces = planned || random_.Chance(0.5);
-  const Status::Promotion promotion = Promote(planned, replaces);
+  const bool with_flag = !planned && random_.Chance(0.5);
+  const Status::Promotion promotion = Promote(planned, with_flag);
+  // A planned promotion may have completed before it could be aborted.
+  const bool replaces = with_flag || !promotion.forced();
   const MonotonicTime promoted = Now();
   standby_->traffic().ReadAll();
   standby_->traffic().ReadAll(Timestamp(promotion.timestamp() - 1));
