@@ -99,7 +99,7 @@ kvd_test(lost_disk_test SRCS disk/lost_disk_test.cc DEPS kvd_tests_cluster_harne
 kvd_test(verify_test SRCS disk/verify_test.cc DEPS kvd_tests_cluster_harness kvd_server_storage_rocks)
 kvd_test(skipped_file_test SRCS disk/skipped_file_test.cc DEPS kvd_tests_cluster_harness kvd_server_storage_rocks RocksDB::rocksdb-shared)
 kvd_test(recover_test SRCS disk/recover_test.cc DEPS kvd_tests_cluster_harness kvd_grpc)
-kvd_test(state_damage_test SRCS disk/state_damage_test.cc DEPS kvd_tests_cluster_faults)
+kvd_test(state_damage_test SRCS disk/state_damage_test.cc DEPS kvd_tests_cluster_faults kvd_server_storage_rocks)
 kvd_test(disk_full_test SRCS disk/disk_full_test.cc DEPS kvd_tests_cluster_harness GTest::gmock)
 kvd_test(job_disk_test SRCS jobs/job_disk_test.cc DEPS kvd_tests_cluster_harness kvd_job_fixture)
 add_library(kvd_failing_disk MODULE preload/failing_disk.cc)

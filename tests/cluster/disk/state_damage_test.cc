@@ -9,6 +9,7 @@
 #include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/storage/rocks/rocks_engine.h"
 #include "tests/cluster/harness/mini_cluster.h"
 #include "tests/cluster/nemesis/lone_store.h"
 
@@ -210,24 +211,18 @@ TEST(StateDamageAlone, IsToldAndTheRestIsServed) {
   LoneStore store(scratch.path() + "/store", FreePortPair());
   ASSERT_TRUE(store.Start());
   auto client = store.Connect(std::chrono::seconds(20));
-  // One and a half write buffers: too few files for a compaction, which would end the store.
   constexpr int kFew = 500;
   for (int i = 0; i < kFew; ++i) ASSERT_TRUE(client->Put(absl::StrCat("key", i), ValueOf(i)).ok());
-  auto files = [&] { return FilesOf(scratch.path() + "/store/data", ".sst"); };
-  // A file belongs to the state only when the manifest names it.
-  fs::path file;
-  ASSERT_TRUE(MiniCluster::Await([&] {
-    auto found = files();
-    if (found.empty()) return false;
-    file = *std::min_element(found.begin(), found.end());
-    for (const auto& entry : fs::directory_iterator(file.parent_path())) {
-      if (absl::StartsWith(entry.path().filename().string(), "MANIFEST-") &&
-          entry.last_write_time() >= fs::last_write_time(file))
-        return true;
-    }
-    return false;
-  }));
-  store.Kill();
+  ASSERT_EQ(store.Terminate(), 0);
+  // With a single file, no compaction is due. It would meet the damage, and end the store.
+  {
+    auto engine = storage::RocksEngine::Open(scratch.path() + "/store/data", {});
+    ASSERT_TRUE(engine.ok()) << engine.status();
+    ASSERT_TRUE((*engine)->CompactAll().ok());
+  }
+  const auto files = FilesOf(scratch.path() + "/store/data", ".sst");
+  ASSERT_EQ(files.size(), 1u);
+  const fs::path file = files.front();
   // One block of one file.
   std::fstream io(file, std::ios::binary | std::ios::in | std::ios::out);
   auto at = static_cast<std::streamoff>(fs::file_size(file) / 2);
@@ -236,11 +231,8 @@ TEST(StateDamageAlone, IsToldAndTheRestIsServed) {
   io.seekp(at);
   io.put(byte);
   io.close();
-  if (!store.Start()) {
-    EXPECT_EQ(ClosingLines(store.Log()).size(), 1u) << store.Log();
-    return;
-  }
-  client = store.Connect(std::chrono::seconds(5));
+  ASSERT_TRUE(store.Start()) << store.Log();
+  client = store.Connect(std::chrono::seconds(20));
   int lost = 0;
   for (int i = 0; i < kFew; ++i) {
     auto value = client->Get(absl::StrCat("key", i));

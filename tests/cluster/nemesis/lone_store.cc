@@ -38,6 +38,8 @@ bool LoneStore::Ended() {
   return !cluster_->Running(1);
 }
 
+int LoneStore::Terminate() { return cluster_->Terminate(1); }
+
 void LoneStore::Kill() {
   if (cluster_->Running(1)) cluster_->Kill(1);
 }

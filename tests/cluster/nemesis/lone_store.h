@@ -20,6 +20,8 @@ class LoneStore {
   // True once it takes writes, false if it ended.
   bool Start();
   void Kill();
+  // Returns the exit code.
+  int Terminate();
   // Reaps it if it has ended by itself.
   bool Ended();
   // Of a store that ended by itself.
