@@ -8,7 +8,7 @@
 #include "proto/foundation/encoding/crc32c.h"
 #include "server/group/apply/range_changes.h"
 #include "server/group/etcd/range_listing.h"
-#include "tests/server/group/counting_view.h"
+#include "tests/server/storage/counting_view.h"
 #include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::shard {

@@ -15,7 +15,7 @@
 #include "server/storage/mvcc/mvcc_reader.h"
 #include "server/storage/rocks/rocks_engine.h"
 #include "tests/scratch_directory.h"
-#include "tests/server/group/counting_view.h"
+#include "tests/server/storage/counting_view.h"
 #include "tests/sim/memory/memory_engine.h"
 
 namespace kvd::storage {
