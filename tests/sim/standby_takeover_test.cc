@@ -119,6 +119,8 @@ TEST_F(Takeover, AStandbyTellsThePrimarysExpiryTimes) {
   auto expiry_ms = [&](Site* site) {
     return static_cast<double>(MillisOf(Timestamp(Ask(site, get)->get().version().expires_at())));
   };
+  EXPECT_TRUE(Ask(&behind, get)->get().header().read_only());
+  EXPECT_FALSE(Ask(&primary_, get)->get().header().read_only());
   EXPECT_NEAR(expiry_ms(&behind), expiry_ms(&primary_), 2'000);
 }
 

@@ -73,6 +73,7 @@ bool ReadPath::AnswerFrom(const Route& route, const RequestItem& item, ResponseI
   KVD_FAULT_POINT(kReadDone);
   if (!route.here->reads().Confirm(*point)) return false;
   out->set_id(item.id());
+  MutableHeaderOf(out)->set_read_only(route.here->meta().standby.is_standby());
   routing_.FillHeader(MutableHeaderOf(out), route, point->at);
   return true;
 }
@@ -164,6 +165,7 @@ void ReadPath::Read(const RequestPtr& request, const Route& route,
   // The lease may have run out while reading: then only a round of heartbeats can tell.
   if (!route.here->reads().Confirm(*point)) return ExecuteRead(request, route, /*read_index=*/true);
   if (request->in_turn) out.mutable_multi_get()->set_in_turn(true);
+  MutableHeaderOf(&out)->set_read_only(route.here->meta().standby.is_standby());
   routing_.Respond(request, route, point->at, std::move(out));
 }
 

@@ -34,7 +34,6 @@ void RequestRouting::FillHeader(v1::ResponseHeader* header, const Route& route,
   header->set_group_id(route.group.value());
   header->set_token(token.value());
   header->set_leader_address(route.told_address());
-  if (route.here != nullptr && route.here->meta().standby.is_standby()) header->set_read_only(true);
 }
 
 void RequestRouting::Respond(const RequestPtr& request, const Route& route, Timestamp token,
