@@ -127,10 +127,7 @@ void FollowPlanner::OnProbed(Planning planning, const StandbyOffer& offer) {
 }
 
 void FollowPlanner::CheckPrimary(Planning planning) {
-  const StandbyRecord& record = context_.record();
   const uint64_t nonce = planning.plan.intent.source().primary().nonce();
-  // The promotion has given up the later writes of this cluster.
-  if (nonce == record.successor().peer().nonce()) return Finish(std::move(planning), "");
   if (std::string older = WhyPrimaryIsOlder(nonce); !older.empty())
     return Finish(std::move(planning), older);
   internal::v1::OfferRequest probe;

@@ -183,11 +183,12 @@ void Followers::Offer(const OfferRequest& request, const OfferDone& done) {
   if (request.nonce() == context_.cluster->identity().birth)
     return done(
         absl::InvalidArgumentError("it is this cluster itself, or a copy of its directories"));
+  if (!request.probe()) heard_[request.nonce()] = {context_.loop->Now(), request.replicated()};
   // A stopped standby probes with its replicated time.
-  if (!request.probe() || request.replicated() != 0) {
-    const bool ahead = CommonTimestampOf(context_, request) < request.replicated();
-    heard_[request.nonce()] = {context_.loop->Now(), request.replicated(), request.cluster_id(),
-                               ahead};
+  if (CommonTimestampOf(context_, request) < request.replicated()) {
+    ahead_at_[request.cluster_id()] = context_.loop->Now();
+  } else if (!request.probe()) {
+    ahead_at_.erase(request.cluster_id());
   }
   // The mark proves the leadership, and lets the standby detect a later rollback.
   context_.history->Mark({}, [&context = context_, request, done](const absl::Status& marked) {
@@ -212,13 +213,12 @@ void Followers::Offer(const OfferRequest& request, const OfferDone& done) {
 
 void Followers::Describe(v1::StandbyStatus* status) const {
   constexpr Duration kAheadReportedFor = std::chrono::seconds(15);
-  for (const auto& [nonce, heard] : heard_) {
-    if (heard.ahead && context_.loop->Now() < heard.at + kAheadReportedFor)
-      status->add_standbys_ahead(heard.cluster_id);
+  for (const auto& [cluster_id, at] : ahead_at_) {
+    if (context_.loop->Now() < at + kAheadReportedFor) status->add_standbys_ahead(cluster_id);
   }
   for (const StandbyFollower& follower : context_.record().followers()) {
     auto found = heard_.find(follower.nonce());
-    const Heard heard = found != heard_.end() ? found->second : Heard{began_};
+    const Heard heard = found != heard_.end() ? found->second : Heard{began_, 0};
     v1::StandbyStatus::Follower* listed = status->add_standbys();
     listed->set_cluster_id(follower.cluster_id());
     listed->set_replicated(heard.replicated);

@@ -23,13 +23,13 @@ class Followers {
   struct Heard {
     MonotonicTime at;
     uint64_t replicated = 0;
-    uint64_t cluster_id = 0;
-    bool ahead = false;  // it has writes that this cluster has lost
   };
 
   const StandbyContext& context_;
   const MonotonicTime began_ = context_.loop->Now();
   std::map<uint64_t, Heard> heard_;  // by nonce
+  // When each standby, by its cluster ID, last had writes that this cluster has lost.
+  std::map<uint64_t, MonotonicTime> ahead_at_;
 };
 
 }  // namespace kvd::node

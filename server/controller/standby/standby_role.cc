@@ -177,7 +177,8 @@ void StandbyRole::Offer(const internal::v1::OfferRequest& request, const StoreDo
 void StandbyRole::CheckNothingNewer(Timestamp after, const Done& done) {
   hooks_.check_empty([this, alive = lifetime_.Observe(), after, done](const absl::Status& empty) {
     if (alive.expired()) return done(LeaderChangedError());
-    after&& absl::IsFailedPrecondition(empty) ? hooks_.check_unchanged(after, done) : done(empty);
+    if (!after || !absl::IsFailedPrecondition(empty)) return done(empty);
+    hooks_.check_unchanged(after, done);
   });
 }
 

@@ -19,9 +19,12 @@ def catch_up(world):
 
 
 @step("standby follow, standby status, Standby.ChangeStandby, Standby.GetStandby", 2)
-def compare_standby(world):
+def compare_standby(world, confirm=True):
+    """`confirm`: an earlier step may have recovered the primary, which is then the older cluster."""
     world.kvctl("put", "private/clock", world.name("tick"))  # an empty primary would be refused
-    world.shell.run('start_standby && at_standby kvctl standby follow "$KVCTL_CONNECT" --discard')
+    own = '--discard-cluster "$(at_standby kvctl -o json status | jq -r .cluster_id)"'
+    world.shell.run('start_standby && at_standby kvctl standby follow "$KVCTL_CONNECT" --discard '
+                    + (own if confirm else ""))
     catch_up(world)
     world.shell.run("at_standby kvctl standby status")
 
@@ -37,4 +40,4 @@ def promote_standby(world, forget):
     require_equal(plan.out.startswith("would discard"), True, "the plan of a follow")
     for standby in world.json("standby", "status")[0]["standbys"] if forget else []:
         world.kvctl("standby", "forget", standby["cluster_id"])
-    compare_standby(world)
+    compare_standby(world, confirm=False)
