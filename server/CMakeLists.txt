@@ -126,7 +126,7 @@ kvd_folder(cluster/bulk
   PRIVATE_DEPS kvd_proto_collection kvd_server_cluster_jobs kvd_server_storage_records)
 
 # A store's part in the replication to a standby.
-kvd_folder(cluster/standby DEPS kvd_server_cluster_routing kvd_server_group)
+kvd_folder(cluster/standby DEPS kvd_server_cluster_records kvd_server_cluster_routing kvd_server_group)
 
 # The replicas of a store.
 kvd_folder(cluster/replicas

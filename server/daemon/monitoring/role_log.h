@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "kvd/v1/standby.pb.h"
 #include "server/node/node.h"
 
 namespace kvd::server {

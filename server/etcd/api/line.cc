@@ -86,7 +86,7 @@ void Waiter::Look() {
     if (!op->response_txn().succeeded()) return End(LeaseNotFound());
     const auto& kvs = op->response_txn().responses(0).response_range().kvs();
     if (kvs.empty()) return OnFirst(place_, revision);
-    auto look_again = [this](auto...) {
+    auto look_again = [this](const auto&...) {
       api().hub().Remove(watch_);
       Look();
     };
