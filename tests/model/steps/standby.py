@@ -20,7 +20,7 @@ def catch_up(world):
 
 @step("standby follow, standby status, Standby.ChangeStandby, Standby.GetStandby", 2)
 def compare_standby(world, confirm=True):
-    """`confirm`: an earlier step may have recovered the primary, which is then the older cluster."""
+    """`confirm`: an earlier step may have recovered the primary, which is then the older one."""
     world.kvctl("put", "private/clock", world.name("tick"))  # an empty primary would be refused
     own = '--discard-cluster "$(at_standby kvctl -o json status | jq -r .cluster_id)"'
     world.shell.run('start_standby && at_standby kvctl standby follow "$KVCTL_CONNECT" --discard '
