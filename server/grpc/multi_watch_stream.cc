@@ -180,13 +180,13 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
     std::vector<uint64_t> ids;
     size_t bytes = Fill(&message, &ids);
     writing_ = true;
-    stream_.Write(message, Tag([this, bytes, ids = std::move(ids)](bool ok) {
-                    writing_ = false;
-                    ticket_->ReturnBuffers(bytes);
-                    counted_ -= bytes;
-                    if (end_) return Finish();
-                    ok ? OnWritten(ids) : End(absl::CancelledError("the client disconnected"));
-                  }));
+    WriteAnnounced(&stream_, &message, bytes, [this, bytes, ids = std::move(ids)](bool ok) {
+      writing_ = false;
+      ticket_->ReturnBuffers(bytes);
+      counted_ -= bytes;
+      if (end_) return Finish();
+      ok ? OnWritten(ids) : End(absl::CancelledError("the client disconnected"));
+    });
   }
 
   void OnWritten(const std::vector<uint64_t>& ids) {

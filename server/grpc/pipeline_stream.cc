@@ -288,14 +288,14 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     }
     unsent_.erase(unsent_.begin(), next);
     writing_ = true;
-    stream_.Write(response_, Tag([this, bytes, buffered](bool ok) {
-                    writing_ = false;
-                    being_written_.clear();
-                    Left(bytes, buffered);
-                    if (!ok) return Fail();
-                    GoOn();
-                    Write();
-                  }));
+    WriteAnnounced(&stream_, &response_, bytes, [this, bytes, buffered](bool ok) {
+      writing_ = false;
+      being_written_.clear();
+      Left(bytes, buffered);
+      if (!ok) return Fail();
+      GoOn();
+      Write();
+    });
     response_.Clear();
   }
 

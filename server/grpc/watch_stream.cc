@@ -1,4 +1,5 @@
 // The Watch method of the Kv service.
+#include "proto/foundation/base/limits.h"
 #include "server/grpc/paged_stream.h"
 
 namespace kvd::service {
@@ -35,11 +36,12 @@ class KvService::WatchStream
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
     subscription_->Next([self = shared_from_this()](const auto& page) {
       if (!page.ok()) return self->Finish(page.status());
-      self->ticket_->Continue([self, next = *page] { self->Write(*next); });
+      self->ticket_->Continue([self, next = *page] { self->Write(next); });
     });
   }
 
-  void Write(const watch::WatchPage& page) {
+  void Write(const watch::WatchPagePtr& shared) {
+    const watch::WatchPage& page = *shared;
     if (owner_->stopped_) return Finish(absl::UnavailableError("the store is stopping"));
     absl::Status admitted = pass_.Next(page.response);
     // After a refusal, the client resumes behind the previous response.
@@ -50,7 +52,14 @@ class KvService::WatchStream
     ticket_->AddBuffers(buffered_);
     ticket_->connection().usage.sent_bytes += page.bytes;
     owner_->batch_->NoteWrite(ticket_->connection().address);
-    Send(page.response, &WatchStream::Next);
+    if (!request_.announce() || page.bytes < kAnnouncedBytesMin)
+      return Send(page.response, &WatchStream::Next);
+    v1::WatchResponse announcement;
+    announcement.set_announced_bytes(page.bytes);
+    writer_.Write(announcement, Tag([this, shared](bool ok) {
+                    ok ? Send(shared->response, &WatchStream::Next)
+                       : Finish(absl::CancelledError("the client disconnected"));
+                  }));
   }
 
   std::shared_ptr<watch::Subscription> subscription_;

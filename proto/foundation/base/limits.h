@@ -36,6 +36,8 @@ inline constexpr size_t kMultiWatchWatchesMax = 100'000;  // on one stream
 inline constexpr int kMultiWatchWindow = 4;               // unacknowledged responses of one watch
 inline constexpr size_t kPipelineItemsMax = 4096;
 inline constexpr size_t kPipelineInFlightMax = 16384;
+// A slow link may need longer than the timeout of an attempt for a message of this size.
+inline constexpr size_t kAnnouncedBytesMin = 128 << 10;
 inline constexpr uint64_t kTtlMillisMax = uint64_t{10} * 365 * 24 * 3600 * 1000;
 inline constexpr uint64_t kStalenessMillisMax = uint64_t{24} * 3600 * 1000;
 inline constexpr uint64_t kStalenessMillisDefault = 10'000;

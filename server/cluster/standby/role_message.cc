@@ -30,6 +30,7 @@ v1::ClusterRole RoleMessageOf(const StandbyRecord& record) {
     name_peer(record.former_primary().peer());
     message.set_succeeds(record.former_primary().replaces());
     message.set_forced(record.former_primary().forced());
+    message.set_beside_peer(record.notified().seen_writable() && !record.notified().replaces());
   } else if (message.kind() == v1::ClusterRole::STANDBY) {
     name_peer(AllAddressesOf(record.source()));
   } else {

@@ -60,18 +60,22 @@ void Takeovers::OnResponse(const Takeover& notified, const StandbyOffer& offer) 
   const bool follows = std::ranges::count(offer.upstream(), own) != 0 &&
                        (kind == v1::ClusterRole::STANDBY || !offer.has_role());
   const bool ends = offer.forgotten() || follows;
-  if (!ends && (replaced || !offer.has_superior())) return;
-  context_.log->Update([notified, ends, superior = offer.superior()](StandbyRecord* record) {
-    if (record->notified().timestamp() != notified.timestamp()) return absl::OkStatus();
-    if (ends) {
-      record->clear_notified();
-    } else {
-      // A third cluster accepts the writes. The promotion has not named a successor for it.
-      *record->mutable_notified()->mutable_peer() = superior;
-      record->mutable_notified()->clear_replaces();
-    }
-    return absl::OkStatus();
-  });
+  const bool begins_drill = writable && !notified.replaces() && !notified.seen_writable();
+  if (!ends && !begins_drill && (replaced || !offer.has_superior())) return;
+  context_.log->Update(
+      [notified, ends, begins_drill, superior = offer.superior()](StandbyRecord* record) {
+        if (record->notified().timestamp() != notified.timestamp()) return absl::OkStatus();
+        if (ends) {
+          record->clear_notified();
+        } else if (begins_drill) {
+          record->mutable_notified()->set_seen_writable(true);
+        } else {
+          // A third cluster accepts the writes. The promotion has not named a successor for it.
+          *record->mutable_notified()->mutable_peer() = superior;
+          record->mutable_notified()->clear_replaces();
+        }
+        return absl::OkStatus();
+      });
 }
 
 void Takeovers::Receive(const internal::v1::OfferRequest& request, const OfferDone& done) {

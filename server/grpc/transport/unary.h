@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "kvd/methods.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
 #include "server/grpc/auth/gate.h"
 #include "server/request/protocol/request_cost.h"
@@ -37,6 +38,17 @@ class StreamCall : public std::enable_shared_from_this<Stream> {
     return CqOnce::Make([self = this->shared_from_this(), callback = std::move(callback)](bool ok) {
       callback(ok);
     });
+  }
+  // Writes a message of `bytes`, and may take its contents. gRPC shows the reader no progress
+  // within a message, so a large one is announced first: see transfer_probe.h.
+  template <class Writer, class Message, class Callback>
+  void WriteAnnounced(Writer* writer, Message* message, size_t bytes, Callback written) {
+    if (bytes < kAnnouncedBytesMin) return writer->Write(*message, Tag(std::move(written)));
+    Message announcement;
+    announcement.set_announced_bytes(bytes);
+    auto write = [this, writer, written, held = std::make_shared<Message>(std::move(*message))](
+                     bool ok) { ok ? writer->Write(*held, Tag(written)) : written(false); };
+    writer->Write(announcement, grpc::WriteOptions().set_buffer_hint(), Tag(std::move(write)));
   }
   // The tag for the arrival of a call. Has a new Stream(owner) accept the next call unless the
   // service has stopped, and then calls `begin`.
