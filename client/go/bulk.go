@@ -69,7 +69,6 @@ func (c *Client) Bulk(ctx context.Context, o BulkOptions, fill func(*BulkWriter)
 		if err := w.open(ctx); err != nil {
 			return BulkResult{}, err
 		}
-		w.keepOpen(ctx)
 	}
 	if err := fill(w); err != nil || w.err != nil {
 		return BulkResult{}, firstError(err, w.err)
@@ -152,16 +151,19 @@ func (w *BulkWriter) step(ctx context.Context, method string, request proto.Mess
 
 // open waits for other bulk changes of the ranges.
 func (w *BulkWriter) open(ctx context.Context) (err error) {
-	ctx, cancel := bulkStep(ctx)
+	opening, cancel := bulkStep(ctx)
 	defer cancel()
 	for w.state == nil && err == nil {
-		if err = w.step(ctx, "BeginChange", &w.begin); w.state == nil && errors.Is(err, ErrAborted) {
-			err = w.session.Sleep(ctx, 200*time.Millisecond, err.Error())
+		if err = w.step(opening, "BeginChange", &w.begin); err == nil {
+			w.keepOpen(ctx)
+		} else if w.state == nil && errors.Is(err, ErrAborted) {
+			err = w.session.Sleep(opening, 200*time.Millisecond, err.Error())
 		}
 	}
 	return err
 }
 
+// keepOpen prevents the timeout of the change while the function runs, or a step is on a slow link.
 func (w *BulkWriter) keepOpen(ctx context.Context) {
 	request := &pb.KeepChangeRequest{ChangeId: w.state.ChangeId}
 	w.session.Go(func(context.Context) {

@@ -11,7 +11,7 @@ import (
 	"kvd/internal/errs"
 )
 
-const mirrorProgress = 500 * time.Millisecond
+const mirrorProgress, mirrorReloadTimeout = 500 * time.Millisecond, 100 * 365 * 24 * time.Hour
 
 // A Mirror is a local copy of a range, kept by a watch. It always shows the state at one timestamp,
 // and continues to do so while the cluster is unavailable. It is safe for concurrent use.
@@ -70,11 +70,14 @@ func (m *Mirror) maintain(ctx context.Context) error {
 }
 
 func (m *Mirror) reload(ctx context.Context) error {
+	// Without a deadline, Config.Timeout would restart a large page on a slow link again and again.
+	ctx, cancel := context.WithTimeout(ctx, mirrorReloadTimeout)
+	defer cancel()
 	for {
 		if err := m.client.session.Sleep(ctx, mirrorProgress, "reloading a mirror"); err != nil {
 			return err
 		}
-		if err := m.load(ctx); !errors.Is(err, ErrTimeout) && !errors.Is(err, ErrHistoryDiscarded) {
+		if err := m.load(ctx); !errors.Is(err, ErrHistoryDiscarded) {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 const (
 	// This exceeds the interval of a watch's progress reports, so a healthy watch causes no probe.
 	silenceBeforeProbe = 1300 * time.Millisecond
-	// On a slow link, probes queue behind a call's data, and would end the call again and again.
+	// On a link with a long delay, each probe times out, and would end the call again and again.
 	frozenInterval = 10 * time.Second
 )
 
@@ -58,6 +58,13 @@ func startCall[R any](ctx context.Context, s *Session, store target, method stri
 		}))
 	}) {
 		finish(errShutDown)
+	} else if len(encoded) >= uploadBytesMin {
+		end := uploadEnd(len(encoded))
+		s.Go(func(context.Context) {
+			for s.Sleep(ctx, uploadProbeDelay, "") == nil && time.Now().Before(end) {
+				s.probeUpload(store)
+			}
+		})
 	}
 	return c
 }
@@ -69,6 +76,9 @@ func (c *call[R]) receive(ctx context.Context, stream grpc.ClientStream) *failur
 			return errEnded
 		} else if err != nil {
 			return rpcFailure(err)
+		}
+		if m, ok := any(response).(interface{ GetAnnouncedBytes() uint64 }); ok && m.GetAnnouncedBytes() != 0 {
+			continue // an announcement has no content
 		}
 		select {
 		case c.responses <- response:
@@ -111,7 +121,11 @@ func (c *call[R]) next(ctx context.Context, patience time.Duration, mayProbe boo
 			}
 			c.probe = nil
 		case <-giveUp.C:
-			return nil, noResponse(true)
+			grace := c.session.connections.link(c.store.address).grace()
+			if grace <= 0 {
+				return nil, noResponse(true)
+			}
+			giveUp.Reset(grace)
 		case <-ctx.Done():
 			c.silence = time.Since(began)
 			return nil, errInterrupted

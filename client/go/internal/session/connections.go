@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"sync"
 	"time"
 
@@ -24,21 +25,29 @@ const (
 )
 
 // A target is a store, and the login token of calls to it.
-type target struct{ address, token string }
+type target struct {
+	address, token string
+	secondary      bool // selects a connection that carries no transfers
+}
 
 // codec sends requests that are already serialised. The default codec of old gRPC versions also
 // does not support the current Protobuf runtime.
-type codec struct{}
+type codec struct{ link *link }
 
-func (codec) Name() string                    { return "proto" }
-func (codec) Marshal(v any) ([]byte, error)   { return v.([]byte), nil }
-func (codec) Unmarshal(b []byte, v any) error { return proto.Unmarshal(b, v.(proto.Message)) }
+func (codec) Name() string                  { return "proto" }
+func (codec) Marshal(v any) ([]byte, error) { return v.([]byte), nil }
+
+func (c codec) Unmarshal(b []byte, v any) error {
+	c.link.noteMessage(len(b))
+	return proto.Unmarshal(b, v.(proto.Message))
+}
 
 type connection struct {
 	*grpc.ClientConn
-	address string
-	streams int
-	idle    *time.Timer
+	address   string
+	secondary bool
+	streams   int
+	idle      *time.Timer
 }
 
 func (c *connection) failed() bool { return c.GetState() == connectivity.TransientFailure }
@@ -49,12 +58,21 @@ type connections struct {
 	tls   func() (*tls.Config, error)
 	mutex sync.Mutex
 	all   map[*connection]bool // nil after close
+	links sync.Map             // a *link for each address
+}
+
+func (p *connections) link(address string) *link {
+	found, ok := p.links.Load(address)
+	if !ok {
+		found, _ = p.links.LoadOrStore(address, &link{})
+	}
+	return found.(*link)
 }
 
 // withStream starts a call, passes it to use, and then cancels it.
 func (p *connections) withStream(ctx context.Context, to target, method string,
 	use func(grpc.ClientStream) *failure) *failure {
-	conn, f := p.acquire(to.address)
+	conn, f := p.acquire(to)
 	if f != nil {
 		return f
 	}
@@ -68,36 +86,38 @@ func (p *connections) withStream(ctx context.Context, to target, method string,
 	}
 	stream, err := conn.NewStream(metadata.NewOutgoingContext(ctx, headers),
 		&grpc.StreamDesc{ServerStreams: true, ClientStreams: method == pipelineMethod},
-		"/kvd.v1."+method, grpc.ForceCodec(codec{}), grpc.MaxCallRecvMsgSize(responseBytesMax))
+		"/kvd.v1."+method, grpc.ForceCodec(codec{p.link(to.address)}),
+		grpc.MaxCallRecvMsgSize(responseBytesMax))
 	if err != nil {
 		return connectFailure(err)
 	}
 	return use(stream)
 }
 
-func (p *connections) acquire(address string) (*connection, *failure) {
+func (p *connections) acquire(to target) (*connection, *failure) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if p.all == nil {
 		return nil, errShutDown
 	}
 	for conn := range p.all {
-		if conn.address == address && conn.streams < streamsPerConnection && !conn.failed() {
+		if conn.address == to.address && conn.secondary == to.secondary &&
+			conn.streams < streamsPerConnection && !conn.failed() {
 			conn.streams++
 			return conn, nil
 		}
 	}
-	dialed, err := p.dial(address)
+	dialed, err := p.dial(to)
 	if err != nil {
 		return nil, &failure{code: codes.Unavailable, text: err.Error(), lost: true}
 	}
-	conn := &connection{ClientConn: dialed, address: address, streams: 1}
+	conn := &connection{ClientConn: dialed, address: to.address, secondary: to.secondary, streams: 1}
 	conn.idle = time.AfterFunc(idleTimeout, func() { p.closeIfUnused(conn) })
 	p.all[conn] = true
 	return conn, nil
 }
 
-func (p *connections) dial(address string) (*grpc.ClientConn, error) {
+func (p *connections) dial(to target) (*grpc.ClientConn, error) {
 	security := grpc.WithInsecure() // gRPC 1.33 lacks the successors of this and of Dial
 	if p.tls != nil {
 		config, err := p.tls()
@@ -106,7 +126,10 @@ func (p *connections) dial(address string) (*grpc.ClientConn, error) {
 		}
 		security = grpc.WithTransportCredentials(credentials.NewTLS(config))
 	}
-	return grpc.Dial("passthrough:///"+address, security, grpc.WithNoProxy(), grpc.WithDisableRetry(),
+	dialer := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+		return p.link(to.address).dial(ctx, to.address, to.secondary)
+	})
+	return grpc.Dial("passthrough:///"+to.address, security, dialer, grpc.WithDisableRetry(),
 		grpc.WithUserAgent("kvd-go"), grpc.WithInitialWindowSize(streamWindowBytes),
 		grpc.WithInitialConnWindowSize(4*streamWindowBytes),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{

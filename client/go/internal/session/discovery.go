@@ -37,7 +37,7 @@ func (s *Session) locate(ctx context.Context, store target, request *pb.LocateRe
 	timeout time.Duration) (*pb.LocateResponse, *failure) {
 	request.Header = &pb.RequestHeader{ClusterId: s.clusterID.Load()}
 	response, f := s.exchange(ctx, pipelineKey{target: store, urgent: true},
-		item{field: fieldLocate, request: request}, timeout, time.Now().Add(timeout))
+		item{field: fieldLocate, request: request}, timeout, time.Now().Add(forever))
 	s.clusterID.CompareAndSwap(0, response.GetLocate().GetHeader().GetClusterId())
 	return response.GetLocate(), f
 }

@@ -18,7 +18,8 @@ const (
 )
 
 // A pipelineKey selects a pipeline. Renewals of leases and probes must not queue behind a burst of
-// the program's requests, so each store has a second pipeline for urgent ones.
+// the program's requests, so each store has a second pipeline for urgent ones. During a transfer,
+// they also use a second connection.
 type pipelineKey struct {
 	target
 	urgent   bool
@@ -44,7 +45,8 @@ func (s *Session) exchange(ctx context.Context, key pipelineKey, item item,
 		return nil, f
 	}
 	e.field, e.since, e.patience, e.deadline = item.field, time.Now(), patience, deadline
-	e.waits = item.wait > 0
+	e.waits, e.uploadEnds = item.wait > 0, time.Time{}
+	key.secondary = key.urgent && s.connections.link(key.address).isCongested(e.since)
 	p := s.submit(key, e)
 	if p == nil {
 		return nil, errShutDown

@@ -46,7 +46,7 @@ func (s *Session) authenticate(ctx context.Context, address string,
 		}
 		// The failure of another store must not be attributed to this one.
 		if f := attempt.failure; f == nil || f.ofLogin || attempt.address == address {
-			return target{address, attempt.token}, f
+			return target{address: address, token: attempt.token}, f
 		}
 	}
 }

@@ -24,17 +24,18 @@ const (
 
 // An exchange is one attempt in a pipeline. Its owner may reuse it after it has received from done.
 type exchange struct {
-	field    protowire.Number // of the request in its item
-	request  []byte
-	since    time.Time
-	patience time.Duration // the attempt fails this long after since
-	deadline time.Time
-	id       uint64
-	sent     bool
-	waits    bool // the store may delay the response until an event occurs
-	response *pb.PipelineResponse_Item
-	failure  *failure
-	done     chan struct{} // has capacity 1
+	field      protowire.Number // of the request in its item
+	request    []byte
+	since      time.Time
+	patience   time.Duration // the attempt fails this long after since
+	deadline   time.Time
+	uploadEnds time.Time // set if it was sent in a large message
+	id         uint64
+	sent       bool
+	waits      bool // the store may delay the response until an event occurs
+	response   *pb.PipelineResponse_Item
+	failure    *failure
+	done       chan struct{} // has capacity 1
 }
 
 func (e *exchange) cost() int {
@@ -173,6 +174,9 @@ func (p *pipeline) takeMessage() []byte {
 	}
 	message := make([]byte, 0, size)
 	for _, e := range taken {
+		if size >= uploadBytesMin {
+			e.uploadEnds = uploadEnd(p.inFlight * bytesPerRequest)
+		}
 		itemBytes := protowire.SizeTag(fieldID) + protowire.SizeVarint(e.id) +
 			protowire.SizeTag(e.field) + protowire.SizeBytes(len(e.request))
 		message = protowire.AppendTag(message, itemsField, protowire.BytesType)

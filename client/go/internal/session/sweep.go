@@ -13,6 +13,7 @@ const sweepInterval = 50 * time.Millisecond
 func (p *pipeline) sweepUntilIdle(ctx context.Context, s *Session, store target) {
 	ticker := time.NewTicker(sweepInterval)
 	defer ticker.Stop()
+	link := s.connections.link(store.address)
 	var probing *probe
 	for probeAt := time.Now().Add(silenceBeforeProbe); ; {
 		var probed chan struct{}
@@ -30,7 +31,11 @@ func (p *pipeline) sweepUntilIdle(ctx context.Context, s *Session, store target)
 			probing = nil
 		case <-ticker.C:
 			now := time.Now()
-			if ended, silent := p.sweep(now); ended {
+			ended, silent, uploading := p.sweep(now, link.grace() > 0)
+			if uploading {
+				s.probeUpload(store)
+			}
+			if ended {
 				return
 			} else if !silent {
 				probing, probeAt = nil, now.Add(silenceBeforeProbe)
@@ -41,9 +46,10 @@ func (p *pipeline) sweepUntilIdle(ctx context.Context, s *Session, store target)
 	}
 }
 
-// sweep fails the exchanges that have timed out. It reports whether the pipeline has ended, and
-// whether it has a wait and has received nothing since the last sweep.
-func (p *pipeline) sweep(now time.Time) (ended, silent bool) {
+// sweep fails the exchanges that have timed out. It reports whether the pipeline has ended,
+// whether it has a wait and has received nothing since the last sweep, and whether the response to
+// a large message is late.
+func (p *pipeline) sweep(now time.Time, transferring bool) (ended, silent, uploading bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	for id, e := range p.pending {
@@ -53,13 +59,16 @@ func (p *pipeline) sweep(now time.Time) (ended, silent bool) {
 			// The store is still serving earlier requests: a retry would only add to its load.
 			e.since = now
 		}
-		if now.Sub(e.since) >= e.patience || !now.Before(e.deadline) {
+		if !e.waits && now.Before(e.uploadEnds) && now.Sub(e.since) >= uploadProbeDelay {
+			uploading = true
+		}
+		if now.Sub(e.since) >= e.patience && !transferring || !now.Before(e.deadline) {
 			p.complete(e, nil, noResponse(e.sent))
 		}
 	}
 	p.lowestAnswered, p.responded = math.MaxUint64, false
 	p.ended = p.ended || len(p.pending) == 0 && now.Sub(p.usedAt) >= idleTimeout
-	return p.ended, silent
+	return p.ended, silent, uploading
 }
 
 func (p *pipeline) failWaits() {
