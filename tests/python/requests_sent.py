@@ -13,14 +13,14 @@ def record_requests(db):
         if not periodic:
             sent.append((target[0], kind))
 
-    def noted_exchange(target, item, timeout):
+    def noted_exchange(target, item, timer):
         note(target, item)
-        return exchange(target, item, timeout)
+        return exchange(target, item, timer)
 
-    def noted_stream(target, method, request):
+    def noted_stream(target, method, request, timeout=None):
         if method == "Kv/Pipeline":
             note(target, request.items[0])
-        return stream(target, method, request)
+        return stream(target, method, request, timeout)
 
     io.exchange, io.stream = noted_exchange, noted_stream
     return sent

@@ -27,6 +27,15 @@ OUTDATED = Failure(failure.INVALID_ARGUMENT, "request: the item is empty")
 APPLIED = {"write": {"applied": True, "counter": 1}}
 
 
+class SilentStream:
+    started = False
+
+    def close(self):
+        pass
+
+    cancel = close
+
+
 class ScriptedIO:
     """Gives the outcomes in order, and then repeats the last one."""
 
@@ -53,7 +62,7 @@ class ScriptedIO:
     def spawn(self, task):
         run(task)
 
-    async def exchange(self, target, item, timeout):
+    async def exchange(self, target, item, timer):
         if target[0] == self.frozen:
             raise Failure(failure.DEADLINE_EXCEEDED, "silent", lost=True)
         outcome = {"get": {"header": {"token": 7, "group_id": 2, "leader_address": "a:1"}}}
@@ -125,8 +134,8 @@ def test_an_outdated_store_is_avoided_and_its_refusal_is_not_an_attempt():
 def test_a_long_wait_leaves_a_frozen_store():
     io, waits = ScriptedIO({"get_leader": {}}), []
 
-    class Stream:
-        def __init__(self, target, method, request):
+    class Stream(SilentStream):
+        def __init__(self, target, method, request, timeout):
             io.frozen = io.frozen or target[0]
             self.address = target[0]
             waits.append(request.items[0].get_leader.wait.ms)
@@ -136,9 +145,6 @@ def test_a_long_wait_leaves_a_frozen_store():
                 io.time += timeout
                 raise TimeoutError
             return v1.PipelineResponse(items=[{"get_leader": {"number": 5}}])
-
-        def close(self):
-            pass
 
     io.stream = Stream
     assert run(io.db.await_leader("boss")).number == 5
@@ -153,7 +159,7 @@ def test_a_read_has_no_unknown_outcome():
 def test_scans_do_not_return_to_a_frozen_leader():
     io, addresses = ScriptedIO(APPLIED), []
 
-    class Stream:
+    class Stream(SilentStream):
         def __init__(self, target, method, request):
             addresses.append(target[0])
 
@@ -162,9 +168,6 @@ def test_scans_do_not_return_to_a_frozen_leader():
                 io.time += timeout
                 raise TimeoutError
             return v1.ScanResponse(done=True, read_timestamp=1, count=5)
-
-        def close(self):
-            pass
 
     io.stream = Stream
     run(io.db.increment("k"))

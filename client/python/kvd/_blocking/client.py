@@ -65,7 +65,7 @@ class Client(Context[aio.Client]):
 
     def pipeline(self) -> Pipeline:
         """Sends many independent calls together. With asyncio, concurrent calls always are."""
-        return Pipeline(self._core, self._io.channels)
+        return Pipeline(self._core, self._io.watchdog)
 
     def transact(self, function: Callable[[Transaction], T], *,
                  timeout: Duration | None = None) -> T:

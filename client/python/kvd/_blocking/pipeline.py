@@ -8,8 +8,8 @@ from typing import Any, Concatenate
 from kvd import aio, errors
 from kvd._blocking.facade import P
 from kvd._core.arguments import Data, to_key
-from kvd._io.channels import Channels
 from kvd._io.lockstep import Lockstep
+from kvd._io.watchdog import Watchdog
 
 Call = Callable[[], Coroutine[Any, Any, Any]]
 
@@ -29,8 +29,8 @@ class Pipeline:
     """Queues calls until `execute` or the end of its `with` block. It is not atomic. Calls on the
     same key run in order, and all others concurrently."""
 
-    def __init__(self, client: aio.Client, channels: Channels) -> None:
-        self._client, self._channels = client, channels
+    def __init__(self, client: aio.Client, watchdog: Watchdog) -> None:
+        self._client, self._watchdog = client, watchdog
         self._calls: list[tuple[bytes, Call]] = []
         self.results: list[Any] = []
         """The result or the exception of each call of the last `execute`."""
@@ -62,7 +62,7 @@ class Pipeline:
                 timed_out |= isinstance(error, (errors.Timeout, errors.OutcomeUnknown))
 
         for wave in _waves([key for key, _ in calls]):
-            Lockstep(self._channels).run(run(index) for index in wave if not timed_out)
+            Lockstep(self._watchdog).run(run(index) for index in wave if not timed_out)
         failed = [result for result in self.results if isinstance(result, Exception)]
         if failed and raise_on_error:
             raise max(failed, key=lambda error: isinstance(error, errors.OutcomeUnknown))

@@ -1,9 +1,14 @@
 """The core's only access to the network, the clock and randomness."""
+from __future__ import annotations
+
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from kvd._core.protocol import Message
+
+if TYPE_CHECKING:
+    from kvd._core.connection.liveness import AttemptTimer
 
 T = TypeVar("T")
 Metadata = tuple[tuple[str, str], ...]
@@ -24,10 +29,17 @@ class Settings:
 
 
 class Stream(Protocol):
+    started: bool
+    """The initial metadata has arrived. Except in Kv.Pipeline, the first message follows it."""
+
     async def read(self, timeout: float) -> Message | None:
         """None at the end. After a TimeoutError, the stream can be read again."""
 
-    def close(self) -> None: ...
+    def close(self) -> None:
+        """Ends the call, at the latest with its next message. A finalizer may call this."""
+
+    def cancel(self) -> None:
+        """Ends the call at once."""
 
 
 class IO(Protocol):
@@ -42,13 +54,15 @@ class IO(Protocol):
 
     async def sleep(self, seconds: float) -> None: ...
 
-    async def exchange(self, target: Target, item: Message, timeout: float) -> Message:
+    async def exchange(self, target: Target, item: Message, timer: AttemptTimer) -> Message:
         """Sends an item of Kv.Pipeline, in one message with concurrent ones."""
 
-    async def call(self, target: Target, method: str, request: Message,
-                   timeout: float) -> Message: ...
+    async def call(self, target: Target, method: str, request: Message, timeout: float,
+                   spare: bool = False) -> Message:
+        """`spare`: uses a second connection, which carries no other calls."""
 
-    def stream(self, target: Target, method: str, request: Message) -> Stream: ...
+    def stream(self, target: Target, method: str, request: Message,
+               timeout: float | None = None) -> Stream: ...
 
     async def admit(self, size: int) -> None:
         """Waits until a request of `size` bytes may be in flight."""

@@ -3,17 +3,20 @@ import asyncio
 import contextlib
 import functools
 import math
+import time
 import weakref
 from collections.abc import Callable, Coroutine
 from typing import Any
 
 import grpc
 
-from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.connection.failure import UNAVAILABLE, Failure, silence
+from kvd._core.connection.liveness import POLL_SECONDS, AttemptTimer
 from kvd._core.io import Settings, Target
 from kvd._core.protocol import Message, v1
 from kvd._io.channels import Channel, Channels
 from kvd._io.system import MESSAGE_BYTES_MAX, MESSAGE_ITEMS_MAX, System
+from kvd._io.unary import to_pipeline_response
 from kvd._io.window import Window
 from kvd.errors import ClientClosed
 
@@ -30,9 +33,13 @@ class AsyncStream:
         self._channels, self._address, self._call = channels, address, call
         self._reading: asyncio.Task[Any] | None = None
         self._loop = asyncio.get_running_loop()
+        self.started = False
 
     async def _receive(self) -> Any:
         try:
+            if not self.started:
+                await self._call.initial_metadata()
+                self.started = True
             return await self._call.read()
         except grpc.RpcError as error:
             return self._channels.to_failure(self._address, error)
@@ -53,18 +60,49 @@ class AsyncStream:
         with contextlib.suppress(RuntimeError):  # the loop is closed
             self._loop.call_soon_threadsafe(self._call.cancel)
 
+    cancel = close
+
 
 class Outgoing:
-    """The requests of one message."""
+    """The requests of one message. They share the timer of the first one, but each has its own
+    deadline."""
 
-    def __init__(self, channel: Channel) -> None:
+    def __init__(self, channel: Channel, timer: AttemptTimer) -> None:
         self.channel, self.request, self.size = channel, v1.PipelineRequest(), 0
+        self.timer = timer
         self.responses: list[asyncio.Future[Message]] = []
+        self.deadlines: list[float] = []
+        self._poll: asyncio.TimerHandle | None = None
 
     def resolve(self, response: Message) -> None:
+        self.timer.note_response(announces=not response.items)
         for item in response.items:
             if not (future := self.responses[item.id]).done():
                 future.set_result(item)
+
+    def watch(self, call: Any) -> None:
+        """Fails the requests that have timed out, and cancels the call once none remains."""
+        pause, now, waiting = min(self.timer.remaining(), POLL_SECONDS), time.monotonic(), False
+        expired = pause <= 0
+        for future, deadline in zip(self.responses, self.deadlines):
+            if future.done():
+                continue
+            if expired or deadline <= now:
+                future.set_result(silence())
+            else:
+                pause, waiting = min(pause, deadline - now), True
+        if waiting:
+            self._poll = asyncio.get_running_loop().call_later(pause, self.watch, call)
+        else:
+            call.cancel()
+
+    def finish(self, failure: Failure | None) -> None:
+        if self._poll:
+            self._poll.cancel()
+        for future in self.responses:
+            if not future.done():
+                future.set_result(
+                    failure or Failure(UNAVAILABLE, "the call has ended early", lost=True))
 
 
 class AsyncIO(System, Window):
@@ -97,16 +135,17 @@ class AsyncIO(System, Window):
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def exchange(self, target: Target, item: Message, timeout: float) -> Message:
+    async def exchange(self, target: Target, item: Message, timer: AttemptTimer) -> Message:
         # The requests of one iteration of the loop share a message, if their timeouts are similar.
-        response, key = self._bind().create_future(), (target, math.ceil(timeout * 50) / 50)
+        response, key = self._bind().create_future(), (target, math.ceil(timer.seconds * 50) / 50)
         message = self._outgoing.get(key)
         if message is None:
-            message = self._outgoing[key] = Outgoing(self._channels.to(target[0]))
+            message = self._outgoing[key] = Outgoing(self._channels.to(target[0]), timer)
             self.spawn(self._send(key, message))
         item.id = len(message.responses)
         message.request.items.append(item)
         message.responses.append(response)
+        message.deadlines.append(timer.deadline)
         message.size += item.ByteSize()
         if message.size >= MESSAGE_BYTES_MAX or len(message.responses) == MESSAGE_ITEMS_MAX:
             del self._outgoing[key]
@@ -119,39 +158,44 @@ class AsyncIO(System, Window):
         if self._outgoing.get(key) is message:
             del self._outgoing[key]
         (address, metadata), timeout = key
-        single, failure = len(message.responses) == 1, None
+        channel, timer, first = message.channel, message.timer, message.request.items[0]
+        began, failure = self.now(), None
         try:
-            invoke = message.channel.method("unary_unary" if single else "unary_stream",
-                                            "Kv/Pipeline")
-            call = invoke(message.request.SerializeToString(), timeout=timeout, metadata=metadata)
-            if single:
-                message.resolve(await call or v1.PipelineResponse())
-            else:
-                async for response in call:
-                    message.resolve(response)
+            if len(message.responses) == 1 and (unary := channel.unary.encode(first)):
+                response = await channel.method("unary_unary", unary[0])(
+                    unary[1], timeout=timeout, metadata=metadata)
+                return message.resolve(to_pipeline_response(first, response))
+            timer.expect(message.size)
+            timer.deadline, timer.restarted_at = max(message.deadlines), began
+            call = channel.method("unary_stream", "Kv/Pipeline")(
+                message.request.SerializeToString(), timeout=timer.deadline - began,
+                metadata=metadata)
+            message.watch(call)
+            async for response in call:
+                message.resolve(response)
         except grpc.RpcError as error:
             failure = self._channels.to_failure(address, error)
         finally:
-            for future in message.responses:
-                if not future.done():
-                    future.set_result(
-                        failure or Failure(UNAVAILABLE, "the call has ended early", lost=True))
+            channel.unary.note_duration(self.now() - began)
+            message.finish(failure)
 
-    async def call(self, target: Target, method: str, request: Message, timeout: float) -> Message:
+    async def call(self, target: Target, method: str, request: Message, timeout: float,
+                   spare: bool = False) -> Message:
         self._bind()
         address, metadata = target
-        invoke = self._channels.to(address).method("unary_unary", method)
+        invoke = self._channels.to(address, spare).method("unary_unary", method)
         try:
             return await invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
             raise self._channels.to_failure(address, error) from None
 
-    def stream(self, target: Target, method: str, request: Message) -> AsyncStream:
+    def stream(self, target: Target, method: str, request: Message,
+               timeout: float | None = None) -> AsyncStream:
         self._bind()
         address, metadata = target
         channel = self._channels.to(address)
         stream = AsyncStream(self._channels, address, channel.method("unary_stream", method)(
-            request.SerializeToString(), metadata=metadata))
+            request.SerializeToString(), timeout=timeout, metadata=metadata))
         channel.streams.add(stream)
         self._streams.add(stream)
         return stream

@@ -8,11 +8,14 @@ from typing import Any
 import grpc
 
 from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.connection.liveness import AttemptTimer
 from kvd._core.io import Settings, T, Target
 from kvd._core.protocol import Message, v1
 from kvd._io import lockstep
 from kvd._io.channels import Channels
 from kvd._io.system import System
+from kvd._io.unary import to_pipeline_response
+from kvd._io.watchdog import Watchdog
 from kvd.errors import ClientClosed
 
 
@@ -32,10 +35,13 @@ class BlockingStream:
         self._channels, self._address, self._call = channels, address, call
         self._received: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._consumed: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self.started = False
         threading.Thread(target=self._receive, name="kvd-stream", daemon=True).start()
 
     def _receive(self) -> None:
         try:
+            self._call.initial_metadata()
+            self.started = True
             for message in self._call:
                 self._received.put(message)
                 if not self._consumed.get():
@@ -62,10 +68,15 @@ class BlockingStream:
         self._consumed.put(False)
         self._received.put(None)
 
+    def cancel(self) -> None:
+        self._call.cancel()
+        self.close()
+
 
 class BlockingIO(System):
     def __init__(self, settings: Settings) -> None:
         self.channels = Channels(settings, grpc)
+        self.watchdog = Watchdog(self.channels)
 
     async def sleep(self, seconds: float) -> None:
         if lockstep.state.active:
@@ -73,18 +84,37 @@ class BlockingIO(System):
         else:
             time.sleep(seconds)
 
-    async def exchange(self, target: Target, item: Message, timeout: float) -> Message:
+    async def exchange(self, target: Target, item: Message, timer: AttemptTimer) -> Message:
         if lockstep.state.active:
-            return await lockstep.suspend(lockstep.Exchange(target, item, timeout))
-        # A stream with one message in each direction is a unary call, which needs no thread.
-        response = await self.call(target, "Kv/Pipeline", v1.PipelineRequest(items=[item]), timeout)
-        if response is None:
-            raise Failure(UNAVAILABLE, "the store has ended the call", lost=True)
-        return response.items[0]
-
-    async def call(self, target: Target, method: str, request: Message, timeout: float) -> Message:
+            return await lockstep.suspend(lockstep.Exchange(target, item, timer))
         address, metadata = target
-        invoke = self.channels.to(address).method("unary_unary", method)
+        channel, began = self.channels.to(address), self.now()
+        try:
+            if unary := channel.unary.encode(item):
+                response = channel.method("unary_unary", unary[0])(
+                    unary[1], timeout=timer.seconds, metadata=metadata)
+                timer.note_response(announces=False)
+                items = to_pipeline_response(item, response).items
+            else:
+                request = v1.PipelineRequest(items=[item]).SerializeToString()
+                timer.expect(len(request))
+                call = channel.inline_pipeline(request, timeout=timer.deadline - began,
+                                               metadata=metadata)
+                items = list(self.watchdog.receive(address, call, timer))
+        except grpc.RpcError as error:
+            raise self.channels.to_failure(address, error) from None
+        except ValueError as error:  # another thread has closed the channel
+            raise Failure(UNAVAILABLE, str(error), lost=True) from None
+        finally:
+            channel.unary.note_duration(self.now() - began)
+        if not items:
+            raise Failure(UNAVAILABLE, "the store has ended the call", lost=True)
+        return items[0]
+
+    async def call(self, target: Target, method: str, request: Message, timeout: float,
+                   spare: bool = False) -> Message:
+        address, metadata = target
+        invoke = self.channels.to(address, spare).method("unary_unary", method)
         try:
             return invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
@@ -92,12 +122,13 @@ class BlockingIO(System):
         except ValueError as error:  # another thread has closed the channel
             raise Failure(UNAVAILABLE, str(error), lost=True) from None
 
-    def stream(self, target: Target, method: str, request: Message) -> BlockingStream:
+    def stream(self, target: Target, method: str, request: Message,
+               timeout: float | None = None) -> BlockingStream:
         address, metadata = target
         channel = self.channels.to(address)
         try:
             call = channel.method("unary_stream", method)(request.SerializeToString(),
-                                                          metadata=metadata)
+                                                          timeout=timeout, metadata=metadata)
         except ValueError:
             raise ClientClosed("the client is closed") from None
         stream = BlockingStream(self.channels, address, call)
@@ -124,3 +155,4 @@ class BlockingIO(System):
 
     def after_fork(self) -> None:
         self.channels.after_fork()
+        self.watchdog.after_fork()

@@ -15,6 +15,7 @@ from kvd._core.connection.failure import Failure
 from kvd._core.io import Settings
 from kvd._core.protocol import RESPONSE_TYPES, v1
 from kvd._io.settings import read_file
+from kvd._io.unary import Unary
 from kvd.errors import ClientClosed, ForkError
 
 OPTIONS = [
@@ -43,6 +44,13 @@ class Channel:
         self.channel, self.files = channel, files
         self.streams: weakref.WeakSet[Any] = weakref.WeakSet()
         self._methods: dict[tuple[str, str], Any] = {}
+        self.unary = Unary()
+        # This is gRPC's option SingleThreadedUnaryStream, for one method. Such a call needs no
+        # thread switch, but it is freed only if it is read to its end, unlike a scan or a watch.
+        channel._single_threaded_unary_stream = True
+        self.inline_pipeline = channel.unary_stream(
+            "/kvd.v1.Kv/Pipeline", response_deserializer=v1.PipelineResponse.FromString)
+        channel._single_threaded_unary_stream = False
 
     def method(self, shape: str, name: str) -> Any:
         """The callable takes a serialised request."""
@@ -59,15 +67,15 @@ class Channels:
     def __init__(self, settings: Settings, module: Any) -> None:
         """`module` is grpc or grpc.aio."""
         self._tls_dir, self._module = settings.tls_dir, module
-        self._channels: dict[str, list[Channel]] = {}
+        self._channels: dict[tuple[str, bool], list[Channel]] = {}
         self._retired: list[Channel] = []
         self._mutex, self._closed = threading.Lock(), False
 
-    def to(self, address: str) -> Channel:
+    def to(self, address: str, spare: bool = False) -> Channel:
         with self._mutex:
             if self._closed:
                 raise ClientClosed("the client is closed")
-            channels = self._channels.setdefault(address, [])
+            channels = self._channels.setdefault((address, spare), [])
             for channel in channels:
                 if len(channel.streams) < STREAMS_PER_CHANNEL:
                     return channel
@@ -111,9 +119,10 @@ class Channels:
 
     def _reload_certificates(self, address: str) -> None:
         with self._mutex:
-            channels = self._channels.get(address)
-            if channels and channels[0].files != self._tls_files():
-                self._retired += self._channels.pop(address)
+            for key in (address, False), (address, True):
+                channels = self._channels.get(key)
+                if channels and channels[0].files != self._tls_files():
+                    self._retired += self._channels.pop(key)
 
     def after_fork(self) -> None:
         # Destroying the parent's channels could block, or write to its connections.

@@ -5,19 +5,18 @@ import types
 from collections.abc import Coroutine, Generator, Iterable
 from typing import Any, NamedTuple
 
-import grpc
-
 from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.connection.liveness import AttemptTimer
 from kvd._core.io import Target
 from kvd._core.protocol import Message, v1
-from kvd._io.channels import Channels
 from kvd._io.system import MESSAGE_BYTES_MAX, MESSAGE_ITEMS_MAX, WINDOW_REQUESTS, window_cost
+from kvd._io.watchdog import Watchdog
 
 
 class Exchange(NamedTuple):
     target: Target
     item: Message
-    timeout: float
+    timer: AttemptTimer
 
 
 class Admission(NamedTuple):
@@ -38,8 +37,8 @@ def suspend(effect: Exchange | Admission | float) -> Generator[Any, Any, Any]:
 
 
 class Lockstep:
-    def __init__(self, channels: Channels) -> None:
-        self._channels = channels
+    def __init__(self, watchdog: Watchdog) -> None:
+        self._watchdog, self._responded_at = watchdog, 0.0
         self._calls: dict[int, Coroutine[Any, Any, Any]] = {}
         self._effects: dict[int, Any] = {}
 
@@ -80,26 +79,31 @@ class Lockstep:
                     self._effects[index] = effect
                 else:
                     self._resume(index, None)
-            for message, call in [(one, self._send(one)) for one in _pack(exchanges)]:
-                self._receive(message, call)
+            for message, (call, timer) in [(one, self._send(one)) for one in _pack(exchanges)]:
+                self._receive(message, call, timer)
 
-    def _send(self, message: dict[int, Exchange]) -> Any:
+    def _send(self, message: dict[int, Exchange]) -> tuple[Any, AttemptTimer]:
         (address, metadata), _, _ = next(iter(message.values()))
-        request = v1.PipelineRequest(items=[one.item for one in message.values()])
-        return self._channels.to(address).method("unary_stream", "Kv/Pipeline")(
-            request.SerializeToString(), metadata=metadata,
-            timeout=max(one.timeout for one in message.values()))
+        items, timers = zip(*(one[1:] for one in message.values()))
+        request = v1.PipelineRequest(items=items).SerializeToString()
+        timer = max(timers, key=lambda one: (one.seconds, one.deadline))
+        timer.expect(len(request))
+        timer.restarted_at = time.monotonic()
+        invoke = self._watchdog.channels.to(address).method("unary_stream", "Kv/Pipeline")
+        return invoke(request, metadata=metadata, timeout=timer.deadline - time.monotonic()), timer
 
-    def _receive(self, message: dict[int, Exchange], call: Any) -> None:
+    def _receive(self, message: dict[int, Exchange], call: Any, timer: AttemptTimer) -> None:
         address = next(iter(message.values())).target[0]
         failure = Failure(UNAVAILABLE, "the store has ended the call", lost=True)
+        # The timer was not polled while the earlier messages of the round were read.
+        timer.restarted_at = max(timer.restarted_at, self._responded_at)
         try:
-            for response in call:
-                for item in response.items:
-                    del message[item.id]
-                    self._resume(item.id, item)
-        except grpc.RpcError as error:
-            failure = self._channels.to_failure(address, error)
+            for item in self._watchdog.receive(address, call, timer):
+                del message[item.id]
+                self._resume(item.id, item)
+            self._responded_at = time.monotonic()
+        except Failure as caught:
+            failure = caught
         for index in message:
             self._resume(index, failure)
 

@@ -83,3 +83,7 @@ class Failure(Exception):
         if self.code == UNIMPLEMENTED:
             return errors.FailedPrecondition(NOT_SUPPORTED)
         return CLASSES.get(self.code, errors.Error)(str(self))
+
+
+def silence() -> Failure:
+    return Failure(DEADLINE_EXCEEDED, "the store has not responded in time", lost=True)

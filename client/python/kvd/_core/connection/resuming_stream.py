@@ -2,15 +2,16 @@
 import math
 
 from kvd._core.connection.failure import UNAVAILABLE, Failure
-from kvd._core.connection.liveness import CHECK_SECONDS
-from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores, log
+from kvd._core.connection.liveness import ATTEMPT_SECONDS, CHECK_SECONDS, POLL_SECONDS
+from kvd._core.connection.stores import Stores, log
 from kvd._core.io import Stream, Target
 from kvd._core.protocol import Message
 from kvd.errors import ClientClosed
 
+PAGED_METHODS = ("Kv/Scan", "Jobs/FetchResult")
 FAILURES_BEFORE_WARNING = 10
 FROZEN_INTERVAL_SECONDS = 10.0
-"""On a slow link, probes queue behind the stream's data, and would end it again and again."""
+"""On a slow link, probes can queue behind data, and would end the stream again and again."""
 
 
 class ResumingStream:
@@ -23,6 +24,7 @@ class ResumingStream:
         self._target: Target = "", ()
         self._silent_since = self._frozen_at = -math.inf
         self._silence, self._silent_for = silence, 0.0
+        self._paged, self._announced = method in PAGED_METHODS, False
         self._failures = 0
         self.opened = 0
         """The number of streams so far."""
@@ -53,6 +55,8 @@ class ResumingStream:
             except ClientClosed:
                 self.close()
                 raise
+            if stream := self._stream:
+                stream.cancel()
             self._disconnect()
             if not self.closed:
                 self._note(failure)
@@ -78,40 +82,49 @@ class ResumingStream:
                 self._request.header.cluster_id = stores.cluster_id
             stream = self._stream = io.stream(self._target, self._method, self._request)
             self.opened += 1
-            self._silent_since = io.now()
+            self._silent_since, self._announced = io.now(), False
             # A page that is merely slow gets more time in later attempts.
             self._silent_for = -self._silence * min(self._failures, 4)
-        began = io.now()
-        try:
-            return await self._read_unless_frozen(
-                stream, min(began + self._silence - self._silent_for, deadline, until))
-        finally:
-            self._silent_for += io.now() - began
+        return await self._read_unless_frozen(stream, min(deadline, until))
 
     async def _read_unless_frozen(self, stream: Stream, end: float) -> Message | None:
         io = self._stores.io
         while True:
-            remaining = max(0, end - io.now())
+            began = io.now()
+            interval = POLL_SECONDS if self._announced or self._paged else CHECK_SECONDS
+            pause = max(0, min(end - began, self._silence - self._silent_for, interval))
             try:
-                response = await stream.read(min(remaining, CHECK_SECONDS))
+                response = await stream.read(pause)
             except TimeoutError:
-                if self._is_frozen():
+                self._silent_for += io.now() - began
+                if self._is_frozen(stream):
                     self._frozen_at = io.now()
                     raise Failure(UNAVAILABLE, "the store has stopped responding",
                                   lost=True) from None
-                if remaining <= CHECK_SECONDS:
+                if io.now() >= end or self._silent_for >= self._silence:
                     raise
-            else:
-                self._silent_since = io.now()
-                if not self._stores.cluster_id and (header := getattr(response, "header", None)):
-                    self._stores.cluster_id = header.cluster_id
-                return response
+                continue
+            self._silent_since = io.now()
+            self._announced = bool(getattr(response, "announced_bytes", 0))
+            if self._announced:
+                self._silent_for = min(self._silent_for, 0)
+                continue
+            if not self._stores.cluster_id and (header := getattr(response, "header", None)):
+                self._stores.cluster_id = header.cluster_id
+            return response
 
-    def _is_frozen(self) -> bool:
+    def _is_frozen(self, stream: Stream) -> bool:
+        """During a transfer, a response to a probe also ends the silence."""
         stores, now = self._stores, self._stores.io.now()
-        return (now >= self._silent_since + CHECK_SECONDS / 2
-                and now >= self._frozen_at + FROZEN_INTERVAL_SECONDS
-                and stores.routing.has_several_stores()
+        may_leave = (now >= self._frozen_at + FROZEN_INTERVAL_SECONDS
+                     and stores.routing.has_several_stores())
+        # Without announcements, any page after the initial metadata may be a large one.
+        if self._announced or stream.started and self._paged:
+            if (responded_at := stores.liveness.responded_at(self._target)) > self._silent_since:
+                self._silent_since = responded_at
+                self._silent_for = min(self._silent_for, now - responded_at)
+            return may_leave and self._silent_for >= ATTEMPT_SECONDS
+        return (may_leave and now >= self._silent_since + CHECK_SECONDS / 2
                 and stores.liveness.is_frozen(self._target, self._silent_since))
 
     def _disconnect(self) -> None:

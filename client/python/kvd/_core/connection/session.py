@@ -5,10 +5,12 @@ import math
 from kvd import errors
 from kvd._core.arguments import Duration
 from kvd._core.connection.failure import Failure
-from kvd._core.connection.stores import ATTEMPT_SECONDS, Stores
-from kvd._core.connection.waits import SHORT_WAIT_SECONDS, exchange_long_wait
+from kvd._core.connection.liveness import ATTEMPT_SECONDS, AttemptTimer
+from kvd._core.connection.long_call import long_call
+from kvd._core.connection.stores import Stores
+from kvd._core.connection.waits import SHORT_WAIT_SECONDS
 from kvd._core.io import IO, Settings
-from kvd._core.protocol import Message, RequestItem
+from kvd._core.protocol import Message, RequestItem, v1
 
 TOKEN_SECONDS_MAX = 60.0
 REQUEST_BYTES_MAX = 16 << 20
@@ -105,7 +107,7 @@ class Session(Stores):
                 try:
                     # Later attempts get more time, so that a slow link or store cannot starve them.
                     limit = min(ATTEMPT_SECONDS * (1 + attempt // 3), deadline - now)
-                    return await self._attempt(address, item, kind, key, group, limit)
+                    return await self._attempt(address, item, kind, key, group, limit, deadline)
                 except Failure as caught:
                     failure = caught
                 if kind in RECIPES and failure.unknown_request:
@@ -141,13 +143,18 @@ class Session(Stores):
                 f"but all stores are older: {', '.join(sorted(outdated))}")
 
     async def _attempt(self, address: str, item: Message, kind: str, key: bytes, group: int,
-                       limit: float) -> Message:
+                       limit: float, deadline: float) -> Message:
         request, target = getattr(item, kind), await self.login.target(address, limit)
         wait = request.wait.ms / 1000 if kind in WAITS else 0
+        timer = AttemptTimer(self.liveness, target, limit + wait, deadline + wait)
         if wait > SHORT_WAIT_SECONDS:
-            result = await exchange_long_wait(self, target, item, limit + wait)
+            def is_frozen(since: float) -> bool:
+                return self.routing.has_several_stores() and self.liveness.is_frozen(target, since)
+
+            result = (await long_call(self.io, target, "Kv/Pipeline",
+                                      v1.PipelineRequest(items=[item]), timer, is_frozen)).items[0]
         else:
-            result = await self.io.exchange(target, item, limit + wait)
+            result = await self.io.exchange(target, item, timer)
         if result.HasField("error"):
             raise Failure.of(result.error)
         response = getattr(result, "write" if kind in SINGLE_WRITES else kind)

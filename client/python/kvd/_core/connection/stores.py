@@ -5,15 +5,15 @@ import math
 from kvd import errors
 from kvd._core.arguments import Duration, seconds
 from kvd._core.connection.failure import Failure
-from kvd._core.connection.liveness import Liveness
+from kvd._core.connection.liveness import ATTEMPT_SECONDS, AttemptTimer, Liveness
 from kvd._core.connection.login import Login
+from kvd._core.connection.long_call import long_call
 from kvd._core.connection.routing import Routing
 from kvd._core.io import IO, Settings, Target
 from kvd._core.protocol import Message, RequestItem
 
 log = logging.getLogger("kvd")
 
-ATTEMPT_SECONDS = 2.0
 BACKOFF_SECONDS_MAX = 0.5
 REFRESH_SECONDS = 10.0
 LOCATE_PAUSE_SECONDS = 0.1
@@ -47,7 +47,8 @@ class Stores:
                                    "header": {"cluster_id": self.cluster_id}})
         try:
             target = await self.login.target(address, timeout)
-            located = (await self.io.exchange(target, item, timeout)).locate
+            timer = AttemptTimer(self.liveness, target, timeout, deadline)
+            located = (await self.io.exchange(target, item, timer)).locate
             self.cluster_id = self.cluster_id or located.header.cluster_id
             self.routing.note_located(located)
         except Failure as failure:
@@ -71,7 +72,8 @@ class Stores:
 
     async def _check_store(self, target: Target, probe: Message, timeout: float) -> None:
         try:
-            result = await self.io.exchange(target, probe, timeout)
+            result = await self.io.exchange(target, probe,
+                                            AttemptTimer(self.liveness, target, timeout))
         except Failure as failure:
             raise Failure(failure.code, str(failure), lost=failure.lost,
                           sent=not failure.lost) from None
@@ -94,7 +96,8 @@ class Stores:
             try:
                 target = await self.login.target(address, limit)
                 await self._check_store(target, probe, limit)
-                return await self.io.call(target, method, request, limit + takes)
+                timer = AttemptTimer(self.liveness, target, limit + takes, deadline)
+                return await long_call(self.io, target, method, request, timer)
             except Failure as caught:
                 failure = caught
             ambiguous |= failure.ambiguous

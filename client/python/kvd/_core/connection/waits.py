@@ -1,11 +1,7 @@
 """Requests that wait in a store: for a lock, a leader, a work item or an index."""
-import contextlib
 import math
 
-from kvd._core.connection.failure import DEADLINE_EXCEEDED, UNAVAILABLE, Failure
-from kvd._core.connection.liveness import CHECK_SECONDS
-from kvd._core.connection.stores import Stores
-from kvd._core.io import IO, Target
+from kvd._core.io import IO
 from kvd._core.protocol import Message, v1
 
 SHORT_WAIT_SECONDS = 0.5
@@ -30,22 +26,3 @@ class Wait:
     def is_over(self) -> bool:
         """A response can come early, and is conclusive only if its request did not continue."""
         return not self._continues and self._io.now() >= self._until
-
-
-async def exchange_long_wait(stores: Stores, target: Target, item: Message,
-                             timeout: float) -> Message:
-    """As `IO.exchange`, but leaves a frozen store long before the timeout."""
-    io, began = stores.io, stores.io.now()
-    request = v1.PipelineRequest(items=[item])
-    with contextlib.closing(io.stream(target, "Kv/Pipeline", request)) as stream:
-        while (left := began + timeout - io.now()) > 0:
-            try:
-                response = await stream.read(min(left, CHECK_SECONDS))
-            except TimeoutError:
-                if stores.routing.has_several_stores() and stores.liveness.is_frozen(target, began):
-                    break
-            else:
-                if response is None:
-                    raise Failure(UNAVAILABLE, "the store has ended the call", lost=True)
-                return response.items[0]
-    raise Failure(DEADLINE_EXCEEDED, "the store has stopped responding", lost=True)

@@ -21,7 +21,7 @@ class Watcher:
     a gap or a duplicate, however long the cluster is unavailable."""
 
     def __init__(self, stores: Stores, request: Message) -> None:
-        request.progress_ms = PROGRESS_MS
+        request.progress_ms, request.announce = PROGRESS_MS, True
         self._io, self._request = stores.io, request
         self._stream = ResumingStream(stores, "Kv/Watch", request, request.range.start,
                                       SILENCE_SECONDS)
