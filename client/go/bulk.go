@@ -42,6 +42,7 @@ type BulkResult struct {
 // file. An error of one of its methods also makes the change fail.
 type BulkWriter struct {
 	session *session.Session
+	pin     session.Pin
 	ranges  []Range
 	rows    bulkrows.Sorter
 	begin   pb.BeginChangeRequest
@@ -127,7 +128,7 @@ func (w *BulkWriter) send(ctx context.Context, method string, request proto.Mess
 	ctx, cancel := bulkStep(ctx)
 	defer cancel()
 	return session.Call[pb.ChangeResponse](ctx, w.session,
-		session.Method{Name: "Bulk/" + method, Takes: 10 * time.Second}, request)
+		session.Method{Name: "Bulk/" + method, Takes: 10 * time.Second, Pin: &w.pin}, request)
 }
 
 // errNewRound means that a shard has moved, and all rows must be staged again.

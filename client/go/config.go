@@ -18,11 +18,12 @@ import (
 
 // Config configures a client. Only Addresses is required.
 type Config struct {
-	// Addresses has the HOST:PORT of at least one store. The client discovers the others.
+	// Addresses has the HOST:PORT of at least one store. The client discovers the others. With stores
+	// of a primary and of its standbys, it uses the primary, and follows a promotion.
 	Addresses []string
 	// Timeout limits a call whose context has no deadline. The default is 10 seconds.
 	Timeout time.Duration
-	// ClusterID refuses any other cluster. The default is the first cluster that responds.
+	// ClusterID refuses any other cluster, also after a promotion.
 	ClusterID uint64
 	// TLSDir has ca.crt, and optionally tls.crt and tls.key. Each new connection reads them again.
 	TLSDir string
@@ -31,7 +32,8 @@ type Config struct {
 	// User logs in with Password, or with the first line of PasswordFile, which each login reads
 	// again. It requires TLS.
 	User, Password, PasswordFile string
-	// Logf receives warnings about lost leases and interrupted streams. The default is log.Printf.
+	// Logf receives warnings about lost leases, interrupted streams and moves to a new primary. The
+	// default is log.Printf.
 	Logf func(format string, args ...any)
 }
 

@@ -16,28 +16,30 @@ import (
 
 const jobWatchTime, jobPollMin, jobPollMax = 3 * time.Second, 20 * time.Millisecond, time.Second
 
-// A Job is a submitted MapReduce job.
+// A Job is a submitted MapReduce job. After the client has moved to a new primary, its methods return
+// ErrAborted.
 type Job struct {
 	ID     uint64
 	client *Client
+	pin    *session.Pin
 }
 
 // Job returns the job with this ID, without contacting a store.
-func (c *Client) Job(id uint64) *Job { return &Job{id, c} }
+func (c *Client) Job(id uint64) *Job { return &Job{id, c, &session.Pin{}} }
 
 // SubmitJob starts a job exactly once.
 func (c *Client) SubmitJob(ctx context.Context, spec JobSpec) (*Job, error) {
-	return c.submit(ctx, spec.message())
+	return c.submit(ctx, spec.message(), &session.Pin{})
 }
 
-func (c *Client) submit(ctx context.Context, spec *pb.JobSpec) (*Job, error) {
+func (c *Client) submit(ctx context.Context, spec *pb.JobSpec, pin *session.Pin) (*Job, error) {
 	response, err := session.Call[pb.SubmitJobResponse](ctx, c.session,
-		session.Method{Name: "Jobs/SubmitJob", Takes: 30 * time.Second, Changes: true},
+		session.Method{Name: "Jobs/SubmitJob", Takes: 30 * time.Second, Changes: true, Pin: pin},
 		&pb.SubmitJobRequest{Spec: spec, Nonce: session.Random() | 1})
 	if err != nil {
 		return nil, err
 	}
-	return c.Job(response.JobId), nil
+	return &Job{response.JobId, c, pin}, nil
 }
 
 // RunJob starts a job and waits for it. If ctx ends, it cancels the job. Once the job is submitted,
@@ -47,8 +49,19 @@ func (c *Client) RunJob(ctx context.Context, spec JobSpec) (*Job, error) {
 	return job, err
 }
 
+// run repeats a job that writes no keys if the client moves to a new primary meanwhile.
 func (c *Client) run(ctx context.Context, spec *pb.JobSpec) (*Job, *pb.JobStatus, error) {
-	job, err := c.submit(ctx, spec)
+	for {
+		pin := &session.Pin{}
+		job, status, err := c.runOnce(ctx, spec, pin)
+		if err == nil || len(spec.Output.GetPrefix()) > 0 || !c.session.HasLeft(pin) {
+			return job, status, err
+		}
+	}
+}
+
+func (c *Client) runOnce(ctx context.Context, spec *pb.JobSpec, pin *session.Pin) (*Job, *pb.JobStatus, error) {
+	job, err := c.submit(ctx, spec, pin)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -117,21 +130,23 @@ func (c *Client) Views(ctx context.Context, prefix string) ([]*pb.ListViewsRespo
 // Status returns the state, the progress and the counters of the job.
 func (j *Job) Status(ctx context.Context) (*pb.JobStatus, error) {
 	response, err := session.Call[pb.GetJobResponse](ctx, j.client.session,
-		session.Method{Name: "Jobs/GetJob"}, &pb.GetJobRequest{JobId: j.ID})
+		session.Method{Name: "Jobs/GetJob", Pin: j.pin}, &pb.GetJobRequest{JobId: j.ID})
 	return response.GetJob(), err
 }
 
 // Cancel stops the job, unless its output is already being published.
 func (j *Job) Cancel(ctx context.Context, reason string) error {
 	_, err := session.Call[pb.CancelJobResponse](ctx, j.client.session,
-		session.Method{Name: "Jobs/CancelJob", Changes: true}, &pb.CancelJobRequest{JobId: j.ID, Reason: reason})
+		session.Method{Name: "Jobs/CancelJob", Changes: true, Pin: j.pin},
+		&pb.CancelJobRequest{JobId: j.ID, Reason: reason})
 	return err
 }
 
 // Logs returns the lines that the job's code has printed.
 func (j *Job) Logs(ctx context.Context) ([]*pb.FetchLogResponse_Line, error) {
 	response, err := session.Call[pb.FetchLogResponse](ctx, j.client.session,
-		session.Method{Name: "Jobs/FetchLog", Takes: 5 * time.Second}, &pb.FetchLogRequest{JobId: j.ID})
+		session.Method{Name: "Jobs/FetchLog", Takes: 5 * time.Second, Pin: j.pin},
+		&pb.FetchLogRequest{JobId: j.ID})
 	return response.GetLines(), err
 }
 
@@ -162,7 +177,7 @@ func (j *Job) Wait(ctx context.Context) (*pb.JobStatus, error) {
 func (j *Job) watchBriefly(ctx context.Context) {
 	stream := session.NewStream[pb.GetJobResponse](ctx, j.client.session, "Jobs/WatchJob",
 		func(*pb.RequestHeader) (proto.Message, string) { return &pb.GetJobRequest{JobId: j.ID}, "" })
-	stream.MayEnd = true
+	stream.MayEnd, stream.Pin = true, j.pin
 	defer stream.Close()
 	ctx, cancel := context.WithTimeout(ctx, jobWatchTime)
 	defer cancel()
@@ -219,7 +234,7 @@ func (r *resultReader) readPage() (entries []Entry, _ error) {
 				r.received = 0
 				return &pb.FetchResultRequest{JobId: r.job.ID, Partition: &r.partition}, ""
 			})
-		r.stream.MayEnd = true
+		r.stream.MayEnd, r.stream.Pin = true, r.job.pin
 	}
 	page, err := r.stream.Read()
 	if err == io.EOF {

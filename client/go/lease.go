@@ -45,18 +45,21 @@ func (c *Client) Grant(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	}
 	ms, err := millis(l.ttl, "TTL")
 	// Retries may have used up the time for which the lease is certain; granting again renews it.
-	for round := 0; err == nil && round < 2 && (round == 0 || l.age() > l.ttl/2); round++ {
+	// The same applies after a forced promotion, which may have lost the first grant.
+	var history context.Context
+	for round := 0; err == nil && round < 2 && (round == 0 || l.age() > l.ttl/2 || history.Err() != nil); round++ {
 		asked := time.Now()
+		history = c.session.History()
 		l.renewedAt.Store(&asked)
 		_, err = c.lease(ctx, &pb.LeaseRequest{Action: pb.LeaseRequest_GRANT, LeaseIds: []uint64{l.id}, TtlMs: ms})
 	}
 	if err != nil {
 		return nil, err
 	}
-	l.ctx, l.end = context.WithCancel(context.Background())
+	l.ctx, l.end = context.WithCancel(history)
 	l.expiry = time.AfterFunc(l.remaining(), l.end)
 	if !c.keeper.add(l) {
-		l.expiry.Stop()
+		endLeases([]*Lease{l})
 		return nil, ErrClosed
 	}
 	return l, nil
@@ -76,7 +79,7 @@ func (l *Lease) remaining() time.Duration { return l.ttl - l.ttl/20 - l.age() }
 func (l *Lease) ID() uint64 { return l.id }
 
 // Alive reports whether the lease has not expired by this machine's clock, and is not known to have
-// been revoked.
+// been revoked, or lost in a forced promotion.
 func (l *Lease) Alive() bool { return l.ctx.Err() == nil && l.remaining() > 0 }
 
 // Context returns a context that is cancelled when the lease is no longer alive.

@@ -104,12 +104,13 @@ func (k *leaseKeeper) sweep() (due, lost []*Lease, timeout time.Duration) {
 	return due, lost, timeout
 }
 
-func (k *leaseKeeper) renewDue(ctx context.Context) {
+func (k *leaseKeeper) renewDue(context.Context) {
+	ctx := k.client.session.History() // a renewal must not follow a forced promotion
 	due, lost, timeout := k.sweep()
 	endLeases(lost)
 	for _, lease := range lost {
 		if lease.renews {
-			k.client.session.Logf("lease %d is lost: it has expired or was revoked", lease.id)
+			k.client.session.Logf("lease %d is lost: it has expired, was revoked, or a promotion was forced", lease.id)
 		}
 	}
 	for _, part := range chunks(due, renewalLeasesMax) {

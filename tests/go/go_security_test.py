@@ -1,11 +1,12 @@
 """TLS, passwords and permissions, on the cluster of the Python client's test."""
+import contextlib
 import pathlib
 
 import pytest
 
 import security_test
 from drivers import go
-from stores import Cluster
+from stores import Cluster, until
 
 cluster, environment = security_test.cluster, security_test.environment
 
@@ -48,3 +49,30 @@ def test_a_refused_login_is_named(cluster: Cluster, monkeypatch: pytest.MonkeyPa
     monkeypatch.setenv("KVD_USER", "nobody")
     with go(cluster.address()) as execute:
         assert "password" in execute("put", "app/k", "v")
+
+
+class Peer(Cluster):
+    """A cluster with the CA of another one."""
+
+    def __init__(self, other: Cluster):
+        self.certs = other.certs
+        super().__init__(1, tls=True)
+
+
+def test_the_client_logs_in_at_the_new_primary(cluster: Cluster,
+                                               monkeypatch: pytest.MonkeyPatch) -> None:
+    """It replaces the cluster, so it must be the last test."""
+    with contextlib.ExitStack() as stack:
+        with monkeypatch.context() as administrator:
+            administrator.delenv("KVD_USER")
+            administrator.delenv("KVD_PASSWORD_FILE")
+            standby = stack.enter_context(Peer(cluster))
+        execute = stack.enter_context(go(f"{standby.address()},{cluster.address()}"))
+        standby.ctl("standby", "follow", cluster.address(), env={})
+        until(lambda: standby.json("standby", "status", env={})[0]["state"] == "FOLLOWING")
+        assert execute("increment", "app/moved", 1) == 1
+        assert execute("lock", "@lock", "app/moved-lock", {"ttl": 600_000}) is True
+        standby.ctl("standby", "promote", "--planned", env={})
+        assert execute("increment", "app/moved", 1) == 2
+        assert execute("release", "@lock") is None
+        assert standby.ctl("get", "app/moved", env={}).strip() == "2"

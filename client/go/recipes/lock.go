@@ -46,6 +46,7 @@ func acquire(ctx context.Context, db *kvd.Client, name string, request *pb.Acqui
 	}
 	request.Name, request.Owner = []byte(name), []byte(o.Owner)
 	for until := waitUntil(o.MaxWait); ; {
+		history := sessionOf(db).History()
 		lease, reused, err := borrowLease(db, ctx, o.TTL)
 		if err != nil {
 			return nil, err
@@ -56,7 +57,8 @@ func acquire(ctx context.Context, db *kvd.Client, name string, request *pb.Acqui
 			return lock.conclude(place)
 		}
 		lease.Abandon()
-		if !reused || !errors.Is(err, kvd.ErrNotFound) { // otherwise the lease has ended in the pool
+		// The wait begins again if the lease has ended in the pool, or with a forced promotion.
+		if !(reused && errors.Is(err, kvd.ErrNotFound) || history.Err() != nil && errors.Is(err, kvd.ErrLeaseLost)) {
 			return nil, err
 		}
 	}

@@ -110,7 +110,7 @@ func (c *call[R]) next(ctx context.Context, patience time.Duration, mayProbe boo
 			c.silence, c.probeDue, c.probe = 0, silenceBeforeProbe, nil
 			return response, nil
 		case <-probeTimer.C:
-			if mayProbe && c.session.routing.hasSeveralStores() {
+			if mayProbe && c.session.hasAlternative(c.store.cluster) {
 				c.probe = c.session.probe(c.store)
 			}
 			c.probeDue += silenceBeforeProbe
@@ -126,6 +126,11 @@ func (c *call[R]) next(ctx context.Context, patience time.Duration, mayProbe boo
 				return nil, noResponse(true)
 			}
 			giveUp.Reset(grace)
+		case <-c.store.cluster.ctx.Done():
+			if c.session.ctx.Err() != nil {
+				return nil, errShutDown.withAmbiguity(true)
+			}
+			return nil, errLeft
 		case <-ctx.Done():
 			c.silence = time.Since(began)
 			return nil, errInterrupted
@@ -144,11 +149,12 @@ type Method struct {
 	Name    string
 	Takes   time.Duration // the time that a healthy store may need
 	Changes bool          // an attempt without a response leads to OutcomeUnknown
+	Pin     *Pin          // required with Changes, because another cluster would not recognise a retry
 }
 
 // Call executes a method. The default timeout does not interrupt an attempt at a healthy store.
 func Call[R any](ctx context.Context, s *Session, method Method, request proto.Message) (*R, error) {
-	r, ambiguous := retries{deadline: s.Deadline(ctx)}, false
+	r, ambiguous := retries{deadline: s.Deadline(ctx), pin: method.Pin}, false
 	var frozenAt time.Time
 	for {
 		f := s.begin(ctx, &r, "")
@@ -159,6 +165,9 @@ func Call[R any](ctx context.Context, s *Session, method Method, request proto.M
 			var response *R
 			response, f = startCall[R](ctx, s, r.store, method.Name, request).result(
 				ctx, 2*r.patience()+method.Takes, time.Since(frozenAt) > frozenInterval)
+			if f == nil || method.Changes && f.ambiguous {
+				r.pin.set(r.cluster)
+			}
 			if f == nil {
 				return response, nil
 			} else if f == errFrozen {

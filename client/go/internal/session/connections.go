@@ -26,6 +26,7 @@ const (
 
 // A target is a store, and the login token of calls to it.
 type target struct {
+	cluster        *cluster
 	address, token string
 	secondary      bool // selects a connection that carries no transfers
 }

@@ -16,18 +16,19 @@ const (
 )
 
 // route chooses the store for an attempt, and refreshes the map in the background if that is due.
-func (s *Session) route(key string, now time.Time, served bool) route {
-	to, locate := s.routing.find(key, now, served)
+func (s *Session) route(c *cluster, key string, now time.Time, served bool) route {
+	to, locate := c.routing.find(key, now, served)
 	if locate {
 		s.Go(func(ctx context.Context) {
 			var response *pb.LocateResponse
-			if store, f := s.authenticate(ctx, to.address, now.Add(attemptTimeout)); f == nil {
+			if store, f := s.authenticate(ctx, c, to.address, now.Add(attemptTimeout)); f == nil {
 				request := &pb.LocateRequest{Start: []byte(key), Limit: 1000, Stores: true}
 				if response, f = s.locate(ctx, store, request, attemptTimeout); f != nil {
-					s.routing.noteFailure(to.address, f.lost)
+					c.routing.noteFailure(to.address, f.lost)
 				}
 			}
-			s.routing.noteLocated(response)
+			c.routing.noteLocated(response)
+			s.surveyIfDue(c)
 		})
 	}
 	return to
@@ -35,10 +36,10 @@ func (s *Session) route(key string, now time.Time, served bool) route {
 
 func (s *Session) locate(ctx context.Context, store target, request *pb.LocateRequest,
 	timeout time.Duration) (*pb.LocateResponse, *failure) {
-	request.Header = &pb.RequestHeader{ClusterId: s.clusterID.Load()}
+	request.Header = &pb.RequestHeader{ClusterId: store.cluster.id.Load()}
 	response, f := s.exchange(ctx, pipelineKey{target: store, urgent: true},
 		item{field: fieldLocate, request: request}, timeout, time.Now().Add(forever))
-	s.clusterID.CompareAndSwap(0, response.GetLocate().GetHeader().GetClusterId())
+	store.cluster.id.CompareAndSwap(0, response.GetLocate().GetHeader().GetClusterId())
 	return response.GetLocate(), f
 }
 
@@ -48,13 +49,14 @@ func (s *Session) avoidOutdated(ctx context.Context, r *retries) error {
 	if r.firstRefusal.IsZero() {
 		r.firstRefusal = r.began
 	}
-	if s.routing.noteOutdated(r.route.address); !s.routing.allOutdated(r.firstRefusal) {
+	routing := r.cluster.routing
+	if routing.noteOutdated(r.route.address); !routing.allOutdated(r.firstRefusal) {
 		return nil
 	}
 	response, f := s.locate(ctx, r.store, &pb.LocateRequest{Limit: 1, Stores: true}, r.patience())
 	if f != nil {
 		return s.pause(ctx, r, f)
-	} else if s.routing.noteStores(response); !s.routing.allOutdated(r.firstRefusal) {
+	} else if routing.noteStores(response); !routing.allOutdated(r.firstRefusal) {
 		return nil
 	}
 	return errs.New(errs.FailedPrecondition, "%s, but all stores run earlier releases: upgrade one", upgradeNeeded)
@@ -71,11 +73,12 @@ type probe struct {
 func (s *Session) probe(store target) *probe {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if p := s.probes[store.address]; p != nil && time.Since(p.began) < probeTimeout {
+	key := target{cluster: store.cluster, address: store.address}
+	if p := s.probes[key]; p != nil && time.Since(p.began) < probeTimeout {
 		return p
 	}
 	p := &probe{began: time.Now(), done: make(chan struct{})}
-	s.probes[store.address] = p
+	s.probes[key] = p
 	s.Go(func(ctx context.Context) {
 		_, f := s.locate(ctx, store, &pb.LocateRequest{Limit: 1}, probeTimeout)
 		p.frozen = f != nil && f.code == codes.DeadlineExceeded

@@ -86,8 +86,8 @@ func (s *Session) submit(key pipelineKey, e *exchange) *pipeline {
 	}
 	p := newPipeline()
 	p.submit(e)
-	if !s.Go(func(ctx context.Context) {
-		p.run(ctx, s, key.target)
+	if !s.Go(func(context.Context) {
+		p.run(key.cluster.ctx, s, key.target)
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
 		if s.pipelines[key] == p {

@@ -35,7 +35,7 @@ func Execute[R Response](ctx context.Context, s *Session, key string, request pr
 	e, ambiguous := wrap(request), false
 	r := retries{deadline: s.Deadline(ctx), served: e.item.isServed()}
 	if e.write {
-		if err := s.identify(ctx, key, r.deadline, &e.writer); err != nil {
+		if err := s.identify(ctx, key, r.deadline, e); err != nil {
 			return none, err
 		}
 	}
@@ -52,13 +52,15 @@ func Execute[R Response](ctx context.Context, s *Session, key string, request pr
 		switch expired := f.detail.GetSessionExpired(); {
 		case expired != nil && !ambiguous:
 			e.writer.Token = expired.FreshToken
-			s.token.Store(expired.FreshToken)
+			r.cluster.token.Store(expired.FreshToken)
+		case f == errHistoryEnded && !ambiguous && !e.item.needsLease():
+			err = s.identify(ctx, key, r.deadline, e)
 		case r.served && f.unknownItem():
 			err = s.avoidOutdated(ctx, &r)
 		case e.transactional && f.conflict() && !ambiguous:
 			e.writer.Sequence = s.sequence.Add(1) // the store may have recorded the conflict
 			err = s.pause(ctx, &r, f.asBusy())
-		case !s.redirect(key, r.route, f) || r.attempt > 1:
+		case !redirect(&r, key, f) || r.attempt > 1:
 			err = s.pause(ctx, &r, f)
 		}
 		if err == nil {
@@ -78,7 +80,10 @@ func (s *Session) attempt(ctx context.Context, r *retries, key string,
 	if f := s.begin(ctx, r, key); f != nil {
 		return nil, f
 	}
-	e.header.ClusterId, e.writer.Attempt = s.clusterID.Load(), r.attempt
+	if e.write && e.history != r.cluster.history {
+		return nil, errHistoryEnded
+	}
+	e.header.ClusterId, e.writer.Attempt = r.cluster.id.Load(), r.attempt
 	e.item.wait = e.remainingWait(r.began)
 	r.wait = e.item.wait
 	pipeline := pipelineKey{target: r.store, urgent: ctx.Value(urgentKey{}) != nil}
@@ -91,48 +96,58 @@ func (s *Session) attempt(ctx context.Context, r *retries, key string,
 
 // identify gives a write the identity that all its attempts share. A store recognises a retry only
 // if the token is within its history, so an old token is replaced first.
-func (s *Session) identify(ctx context.Context, key string, deadline time.Time, w *pb.Writer) error {
-	if age := time.Since(s.began); int64(age) >= s.tokenExpires.Load() {
-		ctx, cancel := context.WithDeadline(ctx, deadline)
-		defer cancel()
-		// The start of a range need not be a valid key.
-		const keyBytesMax = 4096
-		if key += "\x00"; len(key) > keyBytesMax {
-			key = key[:keyBytesMax]
-		}
-		fetch := &pb.GetRequest{Key: []byte(key), TokenOnly: true}
-		if _, err := Execute[*pb.GetResponse](ctx, s, key, fetch); err != nil {
+func (s *Session) identify(ctx context.Context, key string, deadline time.Time, e *envelope) error {
+	c := s.cluster.Load()
+	for age := time.Since(s.began); int64(age) >= c.tokenExpires.Load(); c = s.cluster.Load() {
+		if err := s.fetchToken(ctx, key, deadline); err != nil {
 			return err
 		}
-		s.tokenExpires.Store(int64(age + tokenAgeMax))
 	}
-	w.ClientId, w.Sequence, w.Token = s.clientID, s.sequence.Add(1), s.token.Load()
+	e.writer.ClientId, e.writer.Sequence, e.writer.Token = s.clientID, s.sequence.Add(1), c.token.Load()
+	e.history = c.history
 	return nil
 }
 
+func (s *Session) fetchToken(ctx context.Context, key string, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	// The start of a range need not be a valid key.
+	const keyBytesMax = 4096
+	if key += "\x00"; len(key) > keyBytesMax {
+		key = key[:keyBytesMax]
+	}
+	_, err := Execute[*pb.GetResponse](ctx, s, key, &pb.GetRequest{Key: []byte(key), TokenOnly: true})
+	return err
+}
+
 func (s *Session) noteResponse(r *retries, key string, e *envelope, header *pb.ResponseHeader) {
+	c := r.cluster
 	if e.header.ClusterId == 0 {
-		s.clusterID.CompareAndSwap(0, header.GetClusterId())
+		c.id.CompareAndSwap(0, header.GetClusterId())
 	}
-	for old := s.token.Load(); old < header.GetToken(); old = s.token.Load() {
-		s.token.CompareAndSwap(old, header.GetToken())
+	for old := c.token.Load(); old < header.GetToken(); old = c.token.Load() {
+		c.token.CompareAndSwap(old, header.GetToken())
 	}
-	if e.write && header.GetToken() != 0 {
-		s.tokenExpires.Store(int64(r.began.Sub(s.began) + tokenAgeMax))
+	if e.write && header.GetToken() != 0 || e.fetchesToken {
+		c.tokenExpires.Store(int64(r.began.Sub(s.began) + tokenAgeMax))
+	}
+	if header.GetReadOnly() {
+		s.suspect(c)
 	}
 	// Below cluster version 23, any store executes a served request, and names no group.
 	owner := route{header.GetLeaderAddress(), header.GetGroupId()}
 	if e.atLeader && owner.group != 0 && owner != r.route {
-		s.routing.noteOwner(key, owner)
+		c.routing.noteOwner(key, owner)
 	}
 }
 
 // redirect corrects the map, and reports whether the store has named the leader.
-func (s *Session) redirect(key string, tried route, f *failure) bool {
+func redirect(r *retries, key string, f *failure) bool {
+	routing, tried := r.cluster.routing, r.route
 	if moved := f.detail.GetShardMoved(); moved != nil {
-		s.routing.noteOwner(key, route{moved.LeaderAddress, moved.Shard.GetGroupId()})
+		routing.noteOwner(key, route{moved.LeaderAddress, moved.Shard.GetGroupId()})
 	} else if hint := f.detail.GetNotLeader(); hint != nil && tried.group != 0 {
-		s.routing.noteOwner(key, route{hint.LeaderAddress, tried.group})
+		routing.noteOwner(key, route{hint.LeaderAddress, tried.group})
 		return hint.LeaderAddress != ""
 	}
 	return false

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/runtime/protoimpl"
 
 	"kvd/internal/errs"
 	pb "kvd/kvdpb"
@@ -17,6 +18,7 @@ type failure struct {
 	code      codes.Code
 	text      string
 	detail    *pb.ErrorDetail
+	reason    pb.Status_Reason
 	lost      bool // the store has not responded
 	ambiguous bool // the attempt may have been executed
 	ofItem    bool // the store has responded to an item of a pipeline
@@ -35,7 +37,7 @@ func (f *failure) parseDetail(encoded []byte) {
 }
 
 func itemFailure(s *pb.Status) *failure {
-	f := &failure{code: codes.Code(s.Code), text: s.Message, ofItem: true}
+	f := &failure{code: codes.Code(s.Code), text: s.Message, reason: s.Reason, ofItem: true}
 	if len(s.Details) > 0 {
 		f.parseDetail(s.Details[0].Value)
 	}
@@ -46,7 +48,10 @@ func itemFailure(s *pb.Status) *failure {
 // rpcFailure converts the error of a call whose request may have been sent.
 func rpcFailure(err error) *failure {
 	s := status.Convert(err).Proto()
-	f := &failure{code: codes.Code(s.Code), text: s.Message}
+	// The reason is an unknown field of gRPC's type, which has no ProtoReflect in Debian 12.
+	var extended pb.Status
+	_ = proto.Unmarshal(protoimpl.X.MessageOf(s).GetUnknown(), &extended)
+	f := &failure{code: codes.Code(s.Code), text: s.Message, reason: extended.Reason}
 	if len(s.Details) > 0 {
 		f.parseDetail(s.Details[0].Value)
 		return f
@@ -83,6 +88,12 @@ func (f *failure) transient() bool {
 func (f *failure) recorded() bool {
 	return f.detail.GetDetail() == nil && !f.ofLogin && (f.code == codes.InvalidArgument ||
 		f.code == codes.FailedPrecondition || f.code == codes.OutOfRange) && !f.unknownItem()
+}
+
+// ofRole reports whether the cluster may have refused the request because it is not a primary. It
+// then refuses the retry of a write from before the change of its role with SessionExpired.
+func (f *failure) ofRole() bool {
+	return f.reason == pb.Status_READ_ONLY || f.reason == pb.Status_REPLACED || f.detail.GetSessionExpired() != nil
 }
 
 // unknownItem reports whether a store up to release 0.4.0 has not recognised the type of a request.

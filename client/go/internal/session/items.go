@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -50,15 +51,20 @@ const (
 // isServed reports whether the item is an operation of a lock, a queue or a collection.
 func (i item) isServed() bool { return fieldAcquire <= i.field && i.field <= fieldClearCollection }
 
+// needsLease reports whether the item gives a key to a lease that the client must keep renewing.
+func (i item) needsLease() bool { return i.field == fieldAcquire || i.field == fieldTake }
+
 // An envelope holds the parts of a request in one allocation.
 type envelope struct {
 	item     item
 	header   pb.RequestHeader
 	writer   pb.Writer
+	history  context.Context // of the cluster that has issued the writer's token
 	wait     *pb.WaitOptions // of the request; nil without a wait
 	waitEnds time.Time
 
 	write         bool
+	fetchesToken  bool
 	atLeader      bool // only the leader of the key's group executes it
 	transactional bool // the store runs it as a transaction, so it is repeated after a conflict
 	settles       bool // its result is needed even after the end of the caller's context
@@ -68,7 +74,7 @@ func wrap(request proto.Message) *envelope {
 	e := &envelope{item: item{request: request}}
 	switch r := request.(type) {
 	case *pb.GetRequest:
-		r.Header, e.atLeader = e.read(fieldGet), r.Read == nil
+		r.Header, e.atLeader, e.fetchesToken = e.read(fieldGet), r.Read == nil, r.TokenOnly
 	case *pb.MultiGetRequest:
 		r.Header = e.read(fieldMultiGet)
 	case *pb.ScanRequest:

@@ -17,8 +17,6 @@ const (
 
 // login holds the token for which the password was exchanged.
 type login struct {
-	password string // the last one that worked; only the running attempt uses it
-
 	mutex   sync.Mutex
 	current *loginAttempt
 }
@@ -34,37 +32,38 @@ type loginAttempt struct {
 }
 
 // authenticate returns the target for calls to the address, after a login if one is due.
-func (s *Session) authenticate(ctx context.Context, address string,
+func (s *Session) authenticate(ctx context.Context, c *cluster, address string,
 	deadline time.Time) (target, *failure) {
 	if s.settings.User == "" {
-		return target{address: address}, nil
+		return target{cluster: c, address: address}, nil
 	}
 	for {
-		attempt, finished := s.loginAttempt(address)
-		if !finished && !s.await(ctx, attempt.done, deadline) {
+		attempt, finished := s.loginAttempt(c, address)
+		if !finished && !s.await(ctx, c, attempt.done, deadline) {
 			return target{}, &failure{code: codes.DeadlineExceeded, text: "no response to the login"}
 		}
 		// The failure of another store must not be attributed to this one.
 		if f := attempt.failure; f == nil || f.ofLogin || attempt.address == address {
-			return target{address: address, token: attempt.token}, f
+			return target{cluster: c, address: address, token: attempt.token}, f
 		}
 	}
 }
 
-func (s *Session) await(ctx context.Context, done <-chan struct{}, deadline time.Time) bool {
+// await returns false if the context ends, the deadline passes or the session leaves the cluster first.
+func (s *Session) await(ctx context.Context, c *cluster, done <-chan struct{}, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	select {
 	case <-done:
 		return true
 	case <-ctx.Done():
-	case <-s.ctx.Done():
+	case <-c.ctx.Done():
 	}
 	return false
 }
 
-func (s *Session) loginAttempt(address string) (_ *loginAttempt, finished bool) {
-	l := &s.login
+func (s *Session) loginAttempt(c *cluster, address string) (_ *loginAttempt, finished bool) {
+	l := &c.login
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if a := l.current; a != nil && (a.renewAt.IsZero() || time.Now().Before(a.renewAt)) {
@@ -73,9 +72,9 @@ func (s *Session) loginAttempt(address string) (_ *loginAttempt, finished bool) 
 	a := &loginAttempt{address: address, done: make(chan struct{})}
 	l.current = a
 	s.Go(func(ctx context.Context) {
-		response, f := s.logIn(ctx, address)
+		response, f := s.logIn(ctx, target{cluster: c, address: address})
 		if f != nil && f.lost {
-			s.routing.noteFailure(address, true) // the callers may have stopped waiting
+			c.routing.noteFailure(address, true) // the callers may have stopped waiting
 		}
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
@@ -90,25 +89,34 @@ func (s *Session) loginAttempt(address string) (_ *loginAttempt, finished bool) 
 	return a, false
 }
 
-func (s *Session) logIn(ctx context.Context, address string) (*pb.LoginResponse, *failure) {
+func (s *Session) logIn(ctx context.Context, store target) (*pb.LoginResponse, *failure) {
 	try := func(password string) (*pb.LoginResponse, *failure) {
 		request := &pb.LoginRequest{User: s.settings.User, Password: []byte(password)}
-		call := startCall[pb.LoginResponse](ctx, s, target{address: address}, "Access/Login", request)
+		call := startCall[pb.LoginResponse](ctx, s, store, "Access/Login", request)
 		response, f := call.result(ctx, loginTimeout, true)
 		if f == nil {
-			s.login.password = password
+			s.password.Store(&password)
 		}
 		return response, f
 	}
 	if reread := s.settings.RereadPassword; reread != nil {
-		if changed := reread(); changed != "" && changed != s.login.password {
+		if changed := reread(); changed != "" && changed != *s.password.Load() {
 			// The file may change before the cluster's password does.
 			if response, f := try(changed); f == nil || f.code != codes.Unauthenticated {
 				return response, f
 			}
 		}
 	}
-	return try(s.login.password)
+	return try(*s.password.Load())
+}
+
+// adopt takes over the token of a survey, which saves a second login. It precedes any use of l.
+func (l *login) adopt(other *login) {
+	other.mutex.Lock()
+	defer other.mutex.Unlock()
+	if a := other.current; a != nil && a.token != "" {
+		l.current = a
+	}
 }
 
 // discard makes the next call log in, unless the token has already been replaced.

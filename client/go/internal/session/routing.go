@@ -29,9 +29,11 @@ type route struct {
 // routing is the client's map of the cluster. It is only a hint, because any store forwards.
 type routing struct {
 	mutex      sync.Mutex
-	configured int      // the number of leading addresses that are never removed
-	addresses  []string // distinct
-	shards     []shard  // sorted and disjoint
+	configured int             // the number of leading addresses that a list of stores does not remove
+	addresses  []string        // distinct
+	stores     []string        // as last reported
+	role       *pb.ClusterRole // the one with the highest epoch
+	shards     []shard         // sorted and disjoint
 	leaders    map[uint64]string
 	failedAt   map[string]time.Time
 	outdatedAt map[string]time.Time // the last refusal of a served request
@@ -40,25 +42,17 @@ type routing struct {
 }
 
 func newRouting(addresses []string) *routing {
-	r := &routing{leaders: map[uint64]string{}, failedAt: map[string]time.Time{},
-		outdatedAt: map[string]time.Time{}}
-	first := Random() % uint64(len(addresses))
-	r.addAddresses(addresses[first:])
-	r.addAddresses(addresses[:first])
-	r.configured = len(r.addresses)
-	return r
+	return &routing{addresses: addDistinct(nil, addresses), configured: len(addresses),
+		leaders: map[uint64]string{}, failedAt: map[string]time.Time{}, outdatedAt: map[string]time.Time{}}
 }
 
-func (r *routing) addAddresses(addresses []string) {
-	known := map[string]bool{}
-	for _, address := range r.addresses {
-		known[address] = true
-	}
-	for _, address := range addresses {
-		if !known[address] {
-			known[address], r.addresses = true, append(r.addresses, address)
+func addDistinct(addresses, added []string) []string {
+	for _, address := range added {
+		if !contains(addresses, address) {
+			addresses = append(addresses, address)
 		}
 	}
+	return addresses
 }
 
 func (r *routing) shardOf(key string) *shard {
@@ -174,14 +168,38 @@ func (r *routing) noteFailure(address string, lost bool) {
 	}
 }
 
-// noteStores replaces the learned addresses, if the response has any.
-func (r *routing) noteStores(response *pb.LocateResponse) {
+func (r *routing) uses(address string) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if stores := response.GetStoreAddresses(); len(stores) > 0 {
-		r.addresses = r.addresses[:r.configured]
-		r.addAddresses(stores)
+	return contains(r.addresses, address)
+}
+
+// site returns the last known role and stores.
+func (r *routing) site() site {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return site{role: r.role, stores: r.stores}
+}
+
+// noteSite records the role, adds the configured addresses of the site, and replaces the learned
+// ones if it has any. It removes the addresses of other clusters, unless none would remain.
+func (r *routing) noteSite(own site, foreign []string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if !own.is(pb.ClusterRole_KIND_UNSPECIFIED) && own.role.Epoch >= r.role.GetEpoch() {
+		r.role = own.role
 	}
+	if len(own.stores) > 0 {
+		r.stores = own.stores
+	}
+	configured := addDistinct(without(r.addresses[:r.configured], foreign), own.addresses)
+	if addresses := addDistinct(configured, without(r.stores, foreign)); len(addresses) > 0 {
+		r.addresses, r.configured = addresses, len(configured)
+	}
+}
+
+func (r *routing) noteStores(response *pb.LocateResponse) {
+	r.noteSite(site{role: response.GetRole(), stores: response.GetStoreAddresses()}, nil)
 }
 
 // noteLocated ends a refresh. The response is nil after a failure.

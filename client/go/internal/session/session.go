@@ -31,14 +31,13 @@ type Session struct {
 	settings    Settings
 	clientID    uint64
 	began       time.Time
-	routing     *routing
 	connections connections
-	login       login
+	scouts      map[string]*cluster // for the surveys of each configured address; empty if there is only one
+	surveyor    surveyor
 
-	clusterID    atomic.Uint64
-	sequence     atomic.Uint64
-	token        atomic.Uint64 // the highest timestamp seen
-	tokenExpires atomic.Int64  // the time after began at which a write needs a new token
+	cluster  atomic.Pointer[cluster]
+	password atomic.Pointer[string] // the last one that worked
+	sequence atomic.Uint64
 
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -47,23 +46,30 @@ type Session struct {
 
 	mutex     sync.Mutex
 	pipelines map[pipelineKey]*pipeline
-	probes    map[string]*probe
+	probes    map[target]*probe // without tokens
 }
 
 // New returns a session without contacting a store.
 func New(settings Settings) *Session {
+	settings.Addresses = addDistinct(nil, settings.Addresses)
 	s := &Session{
 		settings:    settings,
 		clientID:    Random() | 1<<63, // jobs write under their timestamps, which lack this bit
 		began:       time.Now(),
-		routing:     newRouting(settings.Addresses),
 		connections: connections{tls: settings.TLS, all: map[*connection]bool{}},
-		login:       login{password: settings.Password},
+		scouts:      map[string]*cluster{},
 		pipelines:   map[pipelineKey]*pipeline{},
-		probes:      map[string]*probe{},
+		probes:      map[target]*probe{},
 	}
-	s.clusterID.Store(settings.ClusterID)
+	s.password.Store(&settings.Password)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	first := s.newCluster(settings.ClusterID, settings.Addresses)
+	if first.provisional = len(settings.Addresses) > 1; first.provisional {
+		for _, address := range settings.Addresses {
+			s.scouts[address] = s.newCluster(0, []string{address})
+		}
+	}
+	s.cluster.Store(first)
 	return s
 }
 

@@ -26,12 +26,15 @@ type Resume func(*pb.RequestHeader) (request proto.Message, key string)
 type Stream[R any] struct {
 	// MayEnd makes reads return io.EOF when the store ends the call, instead of resuming.
 	MayEnd bool
+	// Pin may be set before the first read.
+	Pin *Pin
 
 	session  *Session
 	ctx      context.Context
 	cancel   context.CancelFunc
 	method   string
 	resume   Resume
+	key      string
 	call     *call[R]
 	retries  retries
 	frozenAt time.Time
@@ -53,7 +56,8 @@ func (s *Stream[R]) Read() (*R, error) {
 	response, err := s.Await(ctx)
 	if err != nil {
 		if err != io.EOF && s.call != nil && s.call.silence >= silenceMin {
-			s.session.routing.noteFailure(s.call.store.address, true)
+			s.call.store.cluster.routing.noteFailure(s.call.store.address, true)
+			s.session.suspect(s.call.store.cluster)
 		}
 		s.Close()
 	}
@@ -63,12 +67,13 @@ func (s *Stream[R]) Read() (*R, error) {
 // Await returns the next response, without the default timeout. The stream outlasts ctx.
 func (s *Stream[R]) Await(ctx context.Context) (*R, error) {
 	r := &s.retries
-	r.deadline = time.Now().Add(forever)
+	r.deadline, r.pin = time.Now().Add(forever), s.Pin
 	for s.ctx.Err() == nil {
 		response, f := s.attempt(ctx)
 		switch {
 		case f == nil:
-			r.attempt, r.logins, r.cause = 0, 0, ""
+			r.attempt, r.logins, r.doubts, r.cause = 0, 0, 0, ""
+			s.noteResponse(response)
 			return response, nil
 		case f == errInterrupted:
 			return nil, s.interrupted(ctx)
@@ -93,6 +98,16 @@ func (s *Stream[R]) Await(ctx context.Context) (*R, error) {
 	return nil, s.interrupted(s.ctx)
 }
 
+// noteResponse starts the surveys of a client that only reads streams.
+func (s *Stream[R]) noteResponse(response any) {
+	if c := s.retries.cluster; s.session.mayMove(c) {
+		s.session.route(c, s.key, time.Now(), false) // the periodic survey follows the refresh of the map
+		if page, ok := response.(Response); ok && page.GetHeader().GetReadOnly() {
+			s.session.suspect(c)
+		}
+	}
+}
+
 func (s *Stream[R]) interrupted(ctx context.Context) error {
 	detail := "waiting for " + s.method
 	if s.retries.cause != "" {
@@ -103,10 +118,12 @@ func (s *Stream[R]) interrupted(ctx context.Context) error {
 
 func (s *Stream[R]) attempt(ctx context.Context) (*R, *failure) {
 	if s.call == nil {
-		request, key := s.resume(&pb.RequestHeader{ClusterId: s.session.clusterID.Load()})
+		header := &pb.RequestHeader{}
+		request, key := s.resume(header)
 		if f := s.session.begin(ctx, &s.retries, key); f != nil {
 			return nil, f
 		}
+		header.ClusterId, s.key = s.retries.cluster.id.Load(), key
 		s.call = startCall[R](s.ctx, s.session, s.retries.store, s.method, request)
 	}
 	return s.call.next(ctx, streamSilenceMax+s.retries.patience(), time.Since(s.frozenAt) > frozenInterval)

@@ -39,7 +39,7 @@ func (p *pipeline) sweepUntilIdle(ctx context.Context, s *Session, store target)
 				return
 			} else if !silent {
 				probing, probeAt = nil, now.Add(silenceBeforeProbe)
-			} else if probing == nil && now.After(probeAt) && s.routing.hasSeveralStores() {
+			} else if probing == nil && now.After(probeAt) && s.hasAlternative(store.cluster) {
 				probing = s.probe(store)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 )
 
 func TestASlowTransferIsNotRestarted(t *testing.T) {
+	t.Parallel()
 	const rate = 250_000
 	store, link := relayedStore(t)
 	// Each transfer takes longer than the timeout of its first attempt.
