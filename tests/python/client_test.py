@@ -248,7 +248,7 @@ def test_a_bulk_change_refuses_another_cluster(db, kvd_store):
 def test_any_first_call_fixes_the_cluster(db, kvd_store, call):
     with kvd.connect(kvd_store.address) as other:
         call(other)
-        assert other._core._session.cluster_id == db.status()["cluster_id"]
+        assert other._core._session.failover.cluster.id == db.status()["cluster_id"]
 
 
 def test_the_largest_item_can_be_retried(db):

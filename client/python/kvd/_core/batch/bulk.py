@@ -6,6 +6,7 @@ import contextlib
 from kvd import errors
 from kvd._core.arguments import Data, Duration, in_range, millis, to_bytes, to_key
 from kvd._core.batch.sorted_rows import BLOCK_BYTES, SortedRows
+from kvd._core.connection.cluster import Cluster
 from kvd._core.connection.stores import Stores, log
 from kvd._core.protocol import Message, v1
 from kvd.model import BulkResult
@@ -25,6 +26,8 @@ class BulkWriter:
         self._ranges = [(one.range.start, one.range.end) for one in begin.ranges]
         self._rows = SortedRows(last_wins)
         self._state = v1.ChangeResponse()
+        self._owner: Cluster | None = None
+        """The cluster in which the change is open."""
         self._closed = False
         self.result: BulkResult | None = None
 
@@ -74,10 +77,11 @@ class BulkWriter:
             # Otherwise the change ends at its timeout.
             with contextlib.suppress(errors.Error):
                 request = v1.CancelChangeRequest(change_id=self._state.change_id)
-                await self._stores.call("Bulk/CancelChange", request, timeout=2)
+                await self._stores.call("Bulk/CancelChange", request, timeout=2, owner=self._owner)
 
     async def _call(self, method: str, request: Message) -> None:
-        self._state = await self._stores.call(method, request, takes=10, timeout=self._timeout)
+        self._state = await self._stores.call(method, request, takes=10, timeout=self._timeout,
+                                              owner=self._owner)
         if self._state.over_quota:
             raise errors.QuotaExceeded(self._state.reason)
         if self._state.state == CANCELLED:
@@ -90,6 +94,8 @@ class BulkWriter:
         begin.expected_rows, begin.expected_bytes = self._rows.added, self._rows.size
         deadline = io.now() + self._timeout
         while not self._state.change_id:
+            # A move to another cluster also raises Aborted, and the change then begins there.
+            self._owner = self._stores.failover.cluster
             try:
                 await self._call("Bulk/BeginChange", begin)
             except errors.Aborted as conflict:
@@ -102,7 +108,7 @@ class BulkWriter:
         request = v1.KeepChangeRequest(change_id=self._state.change_id)
         while not self._closed:
             with contextlib.suppress(errors.Error):
-                await self._stores.call("Bulk/KeepChange", request)
+                await self._stores.call("Bulk/KeepChange", request, owner=self._owner)
             await self._stores.io.sleep(KEEP_SECONDS)
 
     async def _stage(self, current: int) -> int:

@@ -76,5 +76,12 @@ async def execute(session: Session, query: Message, *, at: int | None, replace: 
     if prepared.explain:
         plan = await session.call("Jobs/ExplainQuery", v1.ExplainQueryRequest(spec=spec), takes=25)
         return SqlResult(None, None, list(plan.lines))
-    job = await Jobs(session)._submit(spec)
-    return SqlResult(job, await job._wait_or_cancel(watch=True))
+    while True:
+        cluster = session.failover.cluster
+        try:
+            job = await Jobs(session)._submit(spec)
+            return SqlResult(job, await job._wait_or_cancel(watch=True))
+        except (errors.OutcomeUnknown, errors.NotFound, errors.JobFailed):
+            # A job does not move with the client, but a query without an output can run again.
+            if spec.output.prefix or cluster is session.failover.cluster:
+                raise

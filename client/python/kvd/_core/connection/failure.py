@@ -60,6 +60,10 @@ class Failure(Exception):
         return self.outcome == "final"
 
     @property
+    def not_primary(self) -> bool:
+        return self.reason in (v1.Status.READ_ONLY, v1.Status.REPLACED)
+
+    @property
     def unknown_request(self) -> bool:
         """Whether the store belongs to a release that does not have the request."""
         return self.code == INVALID_ARGUMENT and str(self) == UNKNOWN_ITEM

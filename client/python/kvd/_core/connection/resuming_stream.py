@@ -1,15 +1,17 @@
 """A server stream that continues at another store when it breaks or stays silent."""
 import math
 
-from kvd._core.connection.failure import UNAVAILABLE, Failure
+from kvd._core.connection.failure import OUT_OF_RANGE, UNAVAILABLE, Failure
 from kvd._core.connection.liveness import ATTEMPT_SECONDS, CHECK_SECONDS, POLL_SECONDS
 from kvd._core.connection.stores import Stores, log
 from kvd._core.io import Stream, Target
 from kvd._core.protocol import Message
-from kvd.errors import ClientClosed
+from kvd.errors import ClientClosed, Timeout
 
 PAGED_METHODS = ("Kv/Scan", "Jobs/FetchResult")
 FAILURES_BEFORE_WARNING = 10
+FOLLOW_SECONDS = 5.0
+"""A wait for a promotion is interrupted after this time, so that it notices `close`."""
 FROZEN_INTERVAL_SECONDS = 10.0
 """On a slow link, probes can queue behind data, and would end the stream again and again."""
 
@@ -20,7 +22,7 @@ class ResumingStream:
         """The owner updates `request` after each response, so that it requests the remainder."""
         self._stores, self._method, self._request, self._key = stores, method, request, key
         self._stream: Stream | None = None
-        self._address = ""
+        self._cluster, self._address = stores.failover.cluster, ""
         self._target: Target = "", ()
         self._silent_since = self._frozen_at = -math.inf
         self._silence, self._silent_for = silence, 0.0
@@ -46,6 +48,8 @@ class ResumingStream:
                     self._failures, self._silent_for, self.error = 0, 0.0, None
                     return response
                 failure = Failure(UNAVAILABLE, "the stream has ended early")
+            except Timeout:  # of the first choice of a cluster
+                raise
             except TimeoutError:
                 if io.now() >= until and self._silent_for < self._silence:
                     return None
@@ -60,11 +64,26 @@ class ResumingStream:
             self._disconnect()
             if not self.closed:
                 self._note(failure)
-                await self._stores.pause(failure, self._address, self._failures, deadline)
+                await self._recover(failure, deadline, until)
             if io.now() >= until:
                 break
         self._disconnect()
         return None
+
+    async def _recover(self, failure: Failure, deadline: float, until: float) -> None:
+        stores, cluster = self._stores, self._cluster
+        end = min(deadline, until, stores.io.now() + FOLLOW_SECONDS)
+        try:
+            if await stores.failover.follow(cluster, self._address, failure, end):
+                return
+        except Timeout:
+            if end == deadline:
+                raise
+            return
+        if (failure.code == OUT_OF_RANGE and self._method == "Kv/Watch" and self.opened > 1
+                and stores.io.now() < cluster.settles_at):
+            failure = Failure(UNAVAILABLE, str(failure))
+        await stores.pause(cluster, failure, self._address, self._failures, deadline)
 
     def _note(self, failure: Failure) -> None:
         self._failures += 1
@@ -75,11 +94,11 @@ class ResumingStream:
     async def _read_once(self, deadline: float, until: float) -> Message | None:
         stores, io, stream = self._stores, self._stores.io, self._stream
         if stream is None:
-            group = await stores.locate(self._key, deadline)
-            self._address = stores.routing.address_for(group, io.now())
-            self._target = await stores.login.target(self._address, ATTEMPT_SECONDS)
+            cluster, group = await stores.locate(self._key, deadline)
+            self._cluster, self._address = cluster, cluster.routing.address_for(group, io.now())
+            self._target = await cluster.login.target(self._address, ATTEMPT_SECONDS)
             if hasattr(self._request, "header"):
-                self._request.header.cluster_id = stores.cluster_id
+                self._request.header.cluster_id = cluster.id
             stream = self._stream = io.stream(self._target, self._method, self._request)
             self.opened += 1
             self._silent_since, self._announced = io.now(), False
@@ -88,8 +107,11 @@ class ResumingStream:
         return await self._read_unless_frozen(stream, min(deadline, until))
 
     async def _read_unless_frozen(self, stream: Stream, end: float) -> Message | None:
-        io = self._stores.io
+        io, failover = self._stores.io, self._stores.failover
         while True:
+            failover.note_use()
+            if self._method == "Kv/Watch" and self._cluster is not failover.cluster:
+                raise Failure(UNAVAILABLE, "the client has moved to another cluster")
             began = io.now()
             interval = POLL_SECONDS if self._announced or self._paged else CHECK_SECONDS
             pause = max(0, min(end - began, self._silence - self._silent_for, interval))
@@ -109,15 +131,17 @@ class ResumingStream:
             if self._announced:
                 self._silent_for = min(self._silent_for, 0)
                 continue
-            if not self._stores.cluster_id and (header := getattr(response, "header", None)):
-                self._stores.cluster_id = header.cluster_id
+            if header := getattr(response, "header", None):
+                self._cluster.id = self._cluster.id or header.cluster_id
+                if header.read_only:
+                    failover.suspect()
             return response
 
     def _is_frozen(self, stream: Stream) -> bool:
         """During a transfer, a response to a probe also ends the silence."""
         stores, now = self._stores, self._stores.io.now()
         may_leave = (now >= self._frozen_at + FROZEN_INTERVAL_SECONDS
-                     and stores.routing.has_several_stores())
+                     and self._cluster.routing.has_several_stores())
         # Without announcements, any page after the initial metadata may be a large one.
         if self._announced or stream.started and self._paged:
             if (responded_at := stores.liveness.responded_at(self._target)) > self._silent_since:

@@ -16,10 +16,20 @@ class Routing:
     def __init__(self, addresses: list[str], offset: int) -> None:
         offset %= len(addresses)
         self._configured = self._addresses = addresses[offset:] + addresses[:offset]
+        self._discovered: list[str] = []
         self._shards: tuple[list[bytes], list[tuple[bytes, bytes, int]]] = [], []
         self._leaders: dict[int, str] = {}
         self._failed_at: dict[str, float] = {}
         self._outdated_at: dict[str, float] = {}
+
+    def configure(self, addresses: list[str]) -> None:
+        """Replaces the configured addresses, and keeps the order of those that remain."""
+        kept = [address for address in self._configured if address in addresses]
+        self._configured = list(dict.fromkeys(kept + addresses))
+        self._addresses = list(dict.fromkeys(self._configured + self._discovered))
+
+    def uses(self, address: str) -> bool:
+        return address in self._addresses
 
     def group_of(self, key: bytes) -> int:
         """0 if unknown."""
@@ -74,7 +84,8 @@ class Routing:
 
     def note_located(self, located: Message) -> None:
         if located.store_addresses:
-            self._addresses = list(dict.fromkeys([*self._configured, *located.store_addresses]))
+            self._discovered = list(located.store_addresses)
+            self.configure(self._configured)
         if not located.shards:
             return
         start, end = located.shards[0].start, located.shards[-1].end

@@ -1,18 +1,13 @@
 """Calls that any store can serve, and the retry policy of all calls."""
-import logging
-import math
-
 from kvd import errors
 from kvd._core.arguments import Duration, seconds
+from kvd._core.connection.cluster import Cluster
+from kvd._core.connection.failover import Failover, log as log
 from kvd._core.connection.failure import Failure
 from kvd._core.connection.liveness import ATTEMPT_SECONDS, AttemptTimer, Liveness
-from kvd._core.connection.login import Login
 from kvd._core.connection.long_call import long_call
-from kvd._core.connection.routing import Routing
 from kvd._core.io import IO, Settings, Target
 from kvd._core.protocol import Message, RequestItem
-
-log = logging.getLogger("kvd")
 
 BACKOFF_SECONDS_MAX = 0.5
 REFRESH_SECONDS = 10.0
@@ -22,46 +17,51 @@ LOCATE_PAUSE_SECONDS = 0.1
 class Stores:
     def __init__(self, io: IO, settings: Settings) -> None:
         self.io, self.settings = io, settings
-        self.routing = Routing(settings.addresses, io.random())
-        self.login = Login(io, settings)
         self.liveness = Liveness(io)
-        self.cluster_id = settings.cluster_id
-        self._located_at = -math.inf
+        self.failover = Failover(self.liveness, settings)
 
     def timeout(self, timeout: Duration | None) -> float:
         return self.settings.timeout if timeout is None else seconds(timeout, "timeout")
 
-    async def locate(self, key: bytes, deadline: float) -> int:
-        """Returns the group of the key, or 0. Refreshes the map if it is old or lacks the key."""
-        group, now = self.routing.group_of(key), self.io.now()
-        if now < self._located_at + (REFRESH_SECONDS if group else LOCATE_PAUSE_SECONDS):
-            return group
-        await self.refresh_map(self.routing.address_for(group, now), key, deadline)
-        return self.routing.group_of(key)
+    async def locate(self, key: bytes, deadline: float) -> tuple[Cluster, int]:
+        """Returns the current cluster, and the group of the key or 0. Refreshes the map if it is
+        old or lacks the key."""
+        if not self.failover.chosen:
+            await self.failover.choose(deadline)
+        self.failover.note_use()
+        cluster = self.failover.cluster
+        group, now = cluster.routing.group_of(key), self.io.now()
+        if now < cluster.located_at + (REFRESH_SECONDS if group else LOCATE_PAUSE_SECONDS):
+            return cluster, group
+        await self.refresh_map(cluster, cluster.routing.address_for(group, now), key, deadline)
+        cluster = self.failover.cluster
+        return cluster, cluster.routing.group_of(key)
 
-    async def refresh_map(self, address: str, key: bytes, deadline: float) -> None:
+    async def refresh_map(self, cluster: Cluster, address: str, key: bytes,
+                          deadline: float) -> None:
         now = self.io.now()
         timeout = min(ATTEMPT_SECONDS, (deadline - now) / 2)
-        self._located_at = now + timeout
+        cluster.located_at = now + timeout
         item = RequestItem(locate={"start": key, "limit": 1000, "stores": True,
-                                   "header": {"cluster_id": self.cluster_id}})
+                                   "header": {"cluster_id": cluster.id}})
         try:
-            target = await self.login.target(address, timeout)
+            target = await cluster.login.target(address, timeout)
             timer = AttemptTimer(self.liveness, target, timeout, deadline)
-            located = (await self.io.exchange(target, item, timer)).locate
-            self.cluster_id = self.cluster_id or located.header.cluster_id
-            self.routing.note_located(located)
+            cluster.note_located((await self.io.exchange(target, item, timer)).locate)
         except Failure as failure:
-            self.routing.note_failure(address, self.io.now(), failure.lost)
-        self._located_at = self.io.now()
+            cluster.routing.note_failure(address, self.io.now(), failure.lost)
+            if failure.lost:
+                self.failover.suspect()
+        cluster.located_at = self.io.now()
 
-    async def pause(self, failure: Failure, address: str, attempt: int, deadline: float) -> None:
+    async def pause(self, cluster: Cluster, failure: Failure, address: str, attempt: int,
+                    deadline: float) -> None:
         """Waits before the next attempt, or raises the error of the call."""
-        if not failure.transient and not (attempt < 4 and self.login.discard_token(failure)):
+        if not failure.transient and not (attempt < 4 and cluster.login.discard_token(failure)):
             raise failure.to_error() from None
         log.debug("attempt %d at %s has failed: %s", attempt, address, failure)
         if failure.action != "wait":
-            self.routing.note_failure(address, self.io.now(), failure.lost)
+            cluster.routing.note_failure(address, self.io.now(), failure.lost)
         ceiling = min(0.005 * 2 ** min(attempt, 16), BACKOFF_SECONDS_MAX)
         delay = max(ceiling * (1 + self.io.random() / 2**64) / 2,
                     getattr(failure.detail, "retry_after_ms", 0) / 1000)
@@ -70,7 +70,9 @@ class Stores:
         if delay >= remaining or self.io.now() >= deadline:
             raise errors.Timeout(f"timed out in attempt {attempt}: {address}: {failure}") from None
 
-    async def _check_store(self, target: Target, probe: Message, timeout: float) -> None:
+    async def _check_store(self, cluster: Cluster, target: Target, timeout: float) -> None:
+        """Other calls do not name their cluster, and a frozen store would block them for long."""
+        probe = RequestItem(locate={"limit": 1, "header": {"cluster_id": cluster.id}})
         try:
             result = await self.io.exchange(target, probe,
                                             AttemptTimer(self.liveness, target, timeout))
@@ -79,31 +81,39 @@ class Stores:
                           sent=not failure.lost) from None
         if (refusal := Failure.of(result.error)).kind == "wrong_cluster":
             raise refusal
-        self.cluster_id = self.cluster_id or result.locate.header.cluster_id
+        cluster.id = cluster.id or result.locate.header.cluster_id
 
     async def call(self, method: str, request: Message, *, takes: float = 2.0,
-                   timeout: Duration | None = None, changes: bool = False) -> Message:
+                   timeout: Duration | None = None, changes: bool = False,
+                   owner: Cluster | None = None) -> Message:
         """Makes an idempotent call, for which a store may need `takes` seconds. If it `changes`
-        anything, an unanswered attempt leads to OutcomeUnknown."""
+        anything, an unanswered attempt leads to OutcomeUnknown. If the request has an ID that is
+        valid only in the cluster `owner`, a move aborts the call."""
         deadline, attempt, ambiguous = self.io.now() + self.timeout(timeout), 0, False
         await self.locate(b"", deadline)
-        # These requests do not name their cluster, and a frozen store would block them for long.
-        probe = RequestItem(locate={"limit": 1, "header": {"cluster_id": self.cluster_id}})
         while True:
-            attempt += 1
-            address = self.routing.address_for(0, self.io.now())
+            attempt, cluster = attempt + 1, self.failover.cluster
+            if owner and owner is not cluster:
+                raise (errors.OutcomeUnknown if ambiguous else errors.Aborted)(
+                    f"{method} was interrupted: the client has moved from cluster {owner.id} to "
+                    f"cluster {cluster.id}")
+            address = cluster.routing.address_for(0, self.io.now())
             limit = min(ATTEMPT_SECONDS, deadline - self.io.now())
             try:
-                target = await self.login.target(address, limit)
-                await self._check_store(target, probe, limit)
+                target = await cluster.login.target(address, limit)
+                await self._check_store(cluster, target, limit)
                 timer = AttemptTimer(self.liveness, target, limit + takes, deadline)
-                return await long_call(self.io, target, method, request, timer)
+                return await long_call(self.io, target, method, request, timer,
+                                       lambda _: cluster is not self.failover.cluster)
             except Failure as caught:
                 failure = caught
-            ambiguous |= failure.ambiguous
+            # No other cluster recognises the repetition of such a call.
+            if changes and failure.ambiguous:
+                ambiguous, owner = True, cluster
             try:
-                await self.pause(failure, address, attempt, deadline)
+                if not await self.failover.follow(cluster, address, failure, deadline):
+                    await self.pause(cluster, failure, address, attempt, deadline)
             except errors.Timeout as error:
-                if changes and ambiguous:
+                if ambiguous:
                     raise errors.OutcomeUnknown(f"{method} may have succeeded: {error}") from None
                 raise

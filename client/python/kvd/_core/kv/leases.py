@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 
 from kvd import errors
 from kvd._core.arguments import Duration, check_callback, millis
+from kvd._core.connection.cluster import History
 from kvd._core.connection.session import Session
 from kvd._core.connection.stores import log
 from kvd._core.io import slices
@@ -31,16 +32,23 @@ class Lease:
         self.id, self.ttl = id, ttl
         self._keeper, self._on_lost = keeper, on_lost
         self._renewed_at = -math.inf
+        self._history: History = keeper._session.history
         self._depends_on: set[Condition] = set()
-        self._ended = self._idle = False
-        self._holds = 0
+        self._ended = False
+        self._idle: bool = False
+        self._holds: int = 0
         """The number of times that it has been returned to the pool."""
 
     @property
     def alive(self) -> bool:
         """Whether the lease certainly has not ended, by this machine's clock."""
-        return not self._ended and (
+        return not self._ended and not self._orphaned and (
             self._keeper.io.now() < self._renewed_at + self.ttl * CERTAIN_SHARE)
+
+    @property
+    def _orphaned(self) -> bool:
+        """Whether the client has moved to a cluster that may lack the lease or its keys."""
+        return self._history is not self._keeper._session.history
 
     async def revoke(self) -> None:
         """Ends the lease and deletes its keys."""
@@ -71,9 +79,10 @@ class LeaseKeeper:
         self._leases, self._mutex, self._running = {}, threading.Lock(), False
         self._pool = LeasePool()
 
-    async def request(self, timeout: float | None = None, **fields: object) -> Message:
+    async def request(self, timeout: float | None = None, history: History | None = None,
+                      **fields: object) -> Message:
         deadline = self.io.now() + self._session.timeout(timeout)
-        return await self._session.execute_now(RequestItem(lease=fields), b"", deadline)
+        return await self._session.execute_now(RequestItem(lease=fields), b"", deadline, history)
 
     async def grant(self, ttl: Duration, on_lost: OnLost | None = None, id: int = 0,
                     keep_alive: bool = True) -> Lease:
@@ -83,6 +92,7 @@ class LeaseKeeper:
         lease = Lease(self, id or self.io.random() >> 1 | 1, ttl_ms / 1000, on_lost)
         lease._renewed_at = self.io.now()
         await self.request(action="GRANT", lease_ids=[lease.id], ttl_ms=ttl_ms)
+        lease._history = self._session.history
         with self._mutex:
             if keep_alive:
                 self._leases[lease.id] = lease
@@ -145,7 +155,8 @@ class LeaseKeeper:
         try:
             while leases := self._kept():
                 timeout, now = min(lease.ttl for lease in leases) / 4, self.io.now()
-                due = [lease for lease in leases if now >= lease._renewed_at + lease.ttl / 4]
+                due = [lease for lease in leases
+                       if now >= lease._renewed_at + lease.ttl / 4 and not lease._orphaned]
                 for part in slices(due, 10_000):
                     await self._renew(part, timeout)
                 if not due and now >= checked_at + CHECK_KEYS_SECONDS or now >= checked_at + 1:
@@ -174,7 +185,7 @@ class LeaseKeeper:
     async def _renew(self, leases: Sequence[Lease], timeout: float) -> None:
         asked = self.io.now()
         try:
-            response = await self.request(timeout, action="KEEP_ALIVE",
+            response = await self.request(timeout, leases[0]._history, action="KEEP_ALIVE",
                                           lease_ids=[lease.id for lease in leases])
         except errors.Error as error:
             # One lease that the user may no longer renew must not make the others expire.

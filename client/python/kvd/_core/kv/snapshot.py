@@ -23,7 +23,7 @@ class Snapshot:
         self._rows = self._requests = 0
         self._started = session.io.now()
         self._unchanged, self._one_instant = True, False
-        self.timestamp = timestamp
+        self.timestamp, self.history = timestamp, session.history
         self.entries: dict[bytes, Entry | None] = {}
         self.ranges: list[Condition] = []
         self.requested_ranges: list[tuple[bytes, bytes]] = []

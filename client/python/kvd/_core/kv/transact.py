@@ -72,7 +72,8 @@ class Committer:
         if operations and self.reservation.id:
             item.batch.reservation.CopyFrom(self.reservation)
         try:
-            response = await self._session.execute(item, key, snapshot.remaining())
+            response = await self._session.execute(item, key, snapshot.remaining(),
+                                                   snapshot.history)
         except errors.Error as error:
             self.conflict = str(error)
             # A prefix may exceed the user's permissions.
@@ -102,18 +103,26 @@ class Committer:
 async def transact(session: Session, function: Callable[[Transaction], Awaitable[T]],
                    timeout: Duration | None = None) -> T:
     io, committer = session.io, Committer(session)
-    began, attempt = io.now(), 0
+    began, attempt, history = io.now(), 0, session.history
     deadline = began + session.timeout(timeout)
     while True:
         attempt, attempt_began = attempt + 1, io.now()
+        if history is not session.history:
+            history, committer = session.history, Committer(session)
         snapshot = Snapshot(session, began, deadline, committer.locked.timestamp,
                             committer.turn_key)
         txn = Transaction(snapshot)
         try:
             result = await function(txn)
             operations = await txn._operations()
+        except errors.Error as error:
+            if error is not snapshot.failure or history is session.history:
+                raise
         finally:
             txn._open = False
+        # The reads may include writes that the new primary lacks.
+        if history is not session.history:
+            continue
         # The function may have caught the error of a read.
         if snapshot.failure:
             raise snapshot.failure

@@ -83,7 +83,9 @@ class Lock:
             except BaseException as error:
                 await self._keeper.abandon(lease)
                 # Another client may have revoked the lease while it was idle.
-                if not (isinstance(error, errors.NotFound) and lease._holds):
+                revoked = isinstance(error, errors.NotFound) and lease._holds
+                lost = isinstance(error, (errors.NotFound, errors.LeaseLost))
+                if not (revoked or lost and lease._orphaned):
                     raise
         if place.acquired:
             return lease, place
