@@ -11,7 +11,7 @@ from typing import Any
 import grpc
 
 from kvd._core.connection.failure import UNAVAILABLE, Failure, silence
-from kvd._core.connection.liveness import POLL_SECONDS, AttemptTimer
+from kvd._core.connection.liveness import POLL_SECONDS, TRANSFER_BYTES_MIN, AttemptTimer
 from kvd._core.io import Settings, Target
 from kvd._core.protocol import Message, v1
 from kvd._io.channels import Channel, Channels
@@ -142,11 +142,13 @@ class AsyncIO(System, Window):
         if message is None:
             message = self._outgoing[key] = Outgoing(self._channels.to(target[0]), timer)
             self.spawn(self._send(key, message))
+        message.size += item.ByteSize()
+        if message.size >= TRANSFER_BYTES_MIN:
+            message.channel = self._channels.to(target[0], message.size)
         item.id = len(message.responses)
         message.request.items.append(item)
         message.responses.append(response)
         message.deadlines.append(timer.deadline)
-        message.size += item.ByteSize()
         if message.size >= MESSAGE_BYTES_MAX or len(message.responses) == MESSAGE_ITEMS_MAX:
             del self._outgoing[key]
         result = await response
@@ -183,7 +185,7 @@ class AsyncIO(System, Window):
                    spare: bool = False) -> Message:
         self._bind()
         address, metadata = target
-        invoke = self._channels.to(address, spare).method("unary_unary", method)
+        invoke = self._channels.to(address, spare=spare).method("unary_unary", method)
         try:
             return await invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
@@ -193,7 +195,7 @@ class AsyncIO(System, Window):
                timeout: float | None = None) -> AsyncStream:
         self._bind()
         address, metadata = target
-        channel = self._channels.to(address)
+        channel = self._channels.to(address, request.ByteSize())
         stream = AsyncStream(self._channels, address, channel.method("unary_stream", method)(
             request.SerializeToString(), timeout=timeout, metadata=metadata))
         channel.streams.add(stream)

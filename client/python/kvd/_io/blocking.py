@@ -88,7 +88,7 @@ class BlockingIO(System):
         if lockstep.state.active:
             return await lockstep.suspend(lockstep.Exchange(target, item, timer))
         address, metadata = target
-        channel, began = self.channels.to(address), self.now()
+        channel, began = self.channels.to(address, item.ByteSize()), self.now()
         try:
             if unary := channel.unary.encode(item):
                 response = channel.method("unary_unary", unary[0])(
@@ -114,7 +114,7 @@ class BlockingIO(System):
     async def call(self, target: Target, method: str, request: Message, timeout: float,
                    spare: bool = False) -> Message:
         address, metadata = target
-        invoke = self.channels.to(address, spare).method("unary_unary", method)
+        invoke = self.channels.to(address, spare=spare).method("unary_unary", method)
         try:
             return invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
@@ -125,7 +125,7 @@ class BlockingIO(System):
     def stream(self, target: Target, method: str, request: Message,
                timeout: float | None = None) -> BlockingStream:
         address, metadata = target
-        channel = self.channels.to(address)
+        channel = self.channels.to(address, request.ByteSize())
         try:
             call = channel.method("unary_stream", method)(request.SerializeToString(),
                                                           timeout=timeout, metadata=metadata)

@@ -12,6 +12,7 @@ import grpc
 
 from kvd._core.connection import failure
 from kvd._core.connection.failure import Failure
+from kvd._core.connection.liveness import TRANSFER_BYTES_MIN
 from kvd._core.io import Settings
 from kvd._core.protocol import RESPONSE_TYPES, v1
 from kvd._io.settings import read_file
@@ -25,6 +26,8 @@ OPTIONS = [
     ("grpc.dns_min_time_between_resolutions_ms", 500), ("grpc.keepalive_time_ms", 10_000),
     ("grpc.keepalive_timeout_ms", 10_000), ("grpc.max_send_message_length", -1),
     ("grpc.max_receive_message_length", 34 << 20), ("grpc.max_metadata_size", 64 << 10)]
+UPLOAD_OPTIONS = [*(dict(OPTIONS) | {"grpc.keepalive_timeout_ms": 40_000}).items()]
+"""A ping queues behind the megabytes that a socket buffers, and so would any small request."""
 STREAMS_PER_CHANNEL = 500  # a store allows 1,024 calls on a connection
 # gRPC reports only in its text that a call has never left. Any other text counts as sent.
 NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
@@ -67,19 +70,22 @@ class Channels:
     def __init__(self, settings: Settings, module: Any) -> None:
         """`module` is grpc or grpc.aio."""
         self._tls_dir, self._module = settings.tls_dir, module
-        self._channels: dict[tuple[str, bool], list[Channel]] = {}
+        self._channels: dict[tuple[str, str], list[Channel]] = {}
         self._retired: list[Channel] = []
         self._mutex, self._closed = threading.Lock(), False
 
-    def to(self, address: str, spare: bool = False) -> Channel:
+    def to(self, address: str, size: int = 0, spare: bool = False) -> Channel:
+        """Large requests have their own connection, and so have the probes that need a `spare`."""
+        purpose = "probes" if spare else "uploads" if size >= TRANSFER_BYTES_MIN else "calls"
         with self._mutex:
             if self._closed:
                 raise ClientClosed("the client is closed")
-            channels = self._channels.setdefault((address, spare), [])
+            channels = self._channels.setdefault((address, purpose), [])
             for channel in channels:
                 if len(channel.streams) < STREAMS_PER_CHANNEL:
                     return channel
-            channels.append(self._open(address))
+            options = UPLOAD_OPTIONS if purpose == "uploads" else OPTIONS
+            channels.append(self._open(address, options))
             return channels[-1]
 
     def _tls_files(self) -> list[bytes]:
@@ -88,7 +94,7 @@ class Channels:
         paths = [pathlib.Path(self._tls_dir, name) for name in ("ca.crt", "tls.key", "tls.crt")]
         return [read_file(path, "tls_dir") for path in (paths if paths[2].exists() else paths[:1])]
 
-    def _open(self, address: str) -> Channel:
+    def _open(self, address: str, options: list[tuple[str, int]]) -> Channel:
         if Channels._grpc_process not in (0, os.getpid()):
             raise ForkError(
                 "this process was forked after its parent had called kvd, and gRPC does not "
@@ -99,9 +105,9 @@ class Channels:
         if self._module is grpc and monkey and monkey.is_module_patched("threading"):
             _enable_gevent()
         if not (files := self._tls_files()):
-            return Channel(self._module.insecure_channel(address, OPTIONS), files)
+            return Channel(self._module.insecure_channel(address, options), files)
         credentials = grpc.ssl_channel_credentials(*files)
-        return Channel(self._module.secure_channel(address, credentials, OPTIONS), files)
+        return Channel(self._module.secure_channel(address, credentials, options), files)
 
     def to_failure(self, address: str, error: Any) -> Failure:
         for name, value in error.trailing_metadata() or ():
@@ -119,9 +125,8 @@ class Channels:
 
     def _reload_certificates(self, address: str) -> None:
         with self._mutex:
-            for key in (address, False), (address, True):
-                channels = self._channels.get(key)
-                if channels and channels[0].files != self._tls_files():
+            for key in [key for key in self._channels if key[0] == address]:
+                if (channels := self._channels[key]) and channels[0].files != self._tls_files():
                     self._retired += self._channels.pop(key)
 
     def after_fork(self) -> None:

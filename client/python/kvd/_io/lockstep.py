@@ -89,7 +89,8 @@ class Lockstep:
         timer = max(timers, key=lambda one: (one.seconds, one.deadline))
         timer.expect(len(request))
         timer.restarted_at = time.monotonic()
-        invoke = self._watchdog.channels.to(address).method("unary_stream", "Kv/Pipeline")
+        channel = self._watchdog.channels.to(address, len(request))
+        invoke = channel.method("unary_stream", "Kv/Pipeline")
         return invoke(request, metadata=metadata, timeout=timer.deadline - time.monotonic()), timer
 
     def _receive(self, message: dict[int, Exchange], call: Any, timer: AttemptTimer) -> None:

@@ -3,12 +3,13 @@
 A unary call needs up to 40 % less CPU time than a stream, but its timeout is fixed, and it cannot
 receive an announcement. It suits a write, whose response is small. It suits a read only on a local
 network, where even a large response normally arrives within the timeout."""
+from kvd._core.connection.liveness import LOCAL_SECONDS
 from kvd._core.protocol import Message, v1
 
 REQUEST_BYTES_MAX = 16 << 10
 WRITES = {"put", "append", "delete", "increment", "batch"}
 READS = {"get": "Kv/Get", "multi_get": "Kv/MultiGet"}
-QUICK_SECONDS, SLOW_SECONDS = 0.002, 0.5
+SLOW_SECONDS = 0.5
 QUICK_CALLS_MIN = 32
 
 
@@ -20,7 +21,7 @@ class Unary:
 
     def note_duration(self, seconds: float) -> None:
         self._quick_calls = (0 if seconds > SLOW_SECONDS
-                             else self._quick_calls + (seconds < QUICK_SECONDS))
+                             else self._quick_calls + (seconds < LOCAL_SECONDS))
 
     def encode(self, item: Message) -> tuple[str, bytes] | None:
         """Returns the method and its request, or None if the item needs a stream."""

@@ -15,6 +15,8 @@ POLL_SECONDS = 0.25
 """The interval at which a possible transfer checks the results of the probes."""
 TRANSFER_PROBE_SECONDS = 4.0
 TRANSFER_BYTES_MIN = 128 << 10
+LOCAL_SECONDS = 0.002
+"""A shorter call indicates a local network, where transfers are short too."""
 
 
 class Liveness:

@@ -4,7 +4,8 @@ from kvd._core.arguments import Duration, seconds
 from kvd._core.connection.cluster import Cluster
 from kvd._core.connection.failover import Failover, log as log
 from kvd._core.connection.failure import Failure
-from kvd._core.connection.liveness import ATTEMPT_SECONDS, AttemptTimer, Liveness
+from kvd._core.connection.liveness import (
+    ATTEMPT_SECONDS, LOCAL_SECONDS, TRANSFER_BYTES_MIN, AttemptTimer, Liveness)
 from kvd._core.connection.long_call import long_call
 from kvd._core.io import IO, Settings, Target
 from kvd._core.protocol import Message, RequestItem
@@ -101,7 +102,12 @@ class Stores:
             limit = min(ATTEMPT_SECONDS, deadline - self.io.now())
             try:
                 target = await cluster.login.target(address, limit)
+                began = self.io.now()
                 await self._check_store(cluster, target, limit)
+                # A unary call is cheaper, but has a fixed timeout.
+                if (attempt == 1 and self.io.now() < began + LOCAL_SECONDS
+                        and request.ByteSize() < TRANSFER_BYTES_MIN):
+                    return await self.io.call(target, method, request, limit + takes)
                 timer = AttemptTimer(self.liveness, target, limit + takes, deadline)
                 return await long_call(self.io, target, method, request, timer,
                                        lambda _: cluster is not self.failover.cluster)
