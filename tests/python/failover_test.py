@@ -75,6 +75,7 @@ def test_a_planned_promotion_loses_and_repeats_nothing() -> None:
         explicit = stack.enter_context(kvd.connect(both(a, b), timeout=LONG, cluster_id=former))
         explicit.put("k", "v")
         watch, mirror = db.watch(key="n/blocking"), idle.pop().mirror("n/")
+        job = db.sql("SELECT 1").job
         db.queue("q").push("item")
         work = db.queue("q").take(ttl=LONG)
         with db.lock("lock", ttl=LONG) as lock, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -88,6 +89,8 @@ def test_a_planned_promotion_loses_and_repeats_nothing() -> None:
             counts = [load.result() for load in loads]
             mirror.wait_for(db.put("n/guarded", "v", when=lock.still_held), wait=LONG)
         work.done()
+        with pytest.raises(kvd.Aborted, match="has moved"):
+            job.cancel()
         assert [int(b.ctl("get", key)) for key in ("n/blocking", "n/asyncio")] == counts
         assert mirror.items() == list(map(tuple, db.scan("n/")))
         last = db.increment("n/blocking")

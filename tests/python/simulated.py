@@ -15,6 +15,7 @@ from kvd._core.io import Settings, Target
 from kvd._core.protocol import Message, v1
 
 Task = Coroutine[Any, Any, Any]
+EPOCHS = itertools.count(1)
 
 
 class Site:
@@ -29,7 +30,7 @@ class Site:
         """Can raise a Failure, or return the seconds that the response takes."""
 
     def become(self, kind: str, **role: Any) -> None:
-        self.role = v1.ClusterRole(kind=kind, epoch=self.role.epoch + 1, **role)
+        self.role = v1.ClusterRole(kind=kind, epoch=next(EPOCHS), **role)
 
     def respond(self, item: Message) -> dict[str, Any]:
         kind, role = item.WhichOneof("request"), self.role

@@ -36,11 +36,14 @@ class Job:
 
     def __init__(self, session: Session, id: int) -> None:
         self._session, self.id = session, id
-        self._warned = False
+        self._owner, self._warned = session.failover.cluster, False
+
+    async def _call(self, method: str, request: Message, **options: Any) -> Message:
+        return await self._session.call(method, request, owner=self._owner, **options)
 
     async def status(self) -> JobStatus:
         request = v1.GetJobRequest(job_id=self.id)
-        return _to_status((await self._session.call("Jobs/GetJob", request)).job)
+        return _to_status((await self._call("Jobs/GetJob", request)).job)
 
     async def wait(self, wait: Duration | None = None) -> JobStatus:
         """Waits until the job is done, or a continuous job has published its first output. Raises
@@ -68,7 +71,8 @@ class Job:
         """Sees the end of a short job without the delay of polling."""
         io, request = self._session.io, v1.GetJobRequest(job_id=self.id)
         until, timeout = io.now() + WATCH_SECONDS, self._session.timeout(None) + WATCH_SECONDS
-        with contextlib.closing(ResumingStream(self._session, "Jobs/WatchJob", request)) as stream:
+        stream = ResumingStream(self._session, "Jobs/WatchJob", request, owner=self._owner)
+        with contextlib.closing(stream):
             while io.now() < until:
                 update = await stream.read(timeout, until - io.now(), may_end=True)
                 if update is None or update.job.standing.runs:
@@ -87,11 +91,11 @@ class Job:
 
     async def cancel(self, reason: str = "") -> None:
         request = v1.CancelJobRequest(job_id=self.id, reason=reason)
-        await self._session.call("Jobs/CancelJob", request, changes=True)
+        await self._call("Jobs/CancelJob", request, changes=True)
 
     async def logs(self) -> list[str]:
         """The lines that the job's code has printed, each preceded by its task."""
-        log = await self._session.call("Jobs/FetchLog", v1.FetchLogRequest(job_id=self.id), takes=5)
+        log = await self._call("Jobs/FetchLog", v1.FetchLogRequest(job_id=self.id), takes=5)
         return [f"{line.task}: {line.text}" for line in log.lines]
 
     async def __aiter__(self) -> AsyncIterator[tuple[bytes, bytes]]:
@@ -116,7 +120,7 @@ class Job:
         partition, partitions = 0, 1
         while partition < partitions:
             request = v1.FetchResultRequest(job_id=self.id, partition=partition)
-            stream = ResumingStream(self._session, "Jobs/FetchResult", request)
+            stream = ResumingStream(self._session, "Jobs/FetchResult", request, owner=self._owner)
             delivered = position = opened = 0
             while page := await stream.read(self._session.timeout(None), may_end=True):
                 # A new stream repeats the partition from its first row.

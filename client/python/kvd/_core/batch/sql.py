@@ -81,7 +81,7 @@ async def execute(session: Session, query: Message, *, at: int | None, replace: 
         try:
             job = await Jobs(session)._submit(spec)
             return SqlResult(job, await job._wait_or_cancel(watch=True))
-        except (errors.OutcomeUnknown, errors.NotFound, errors.JobFailed):
+        except (errors.OutcomeUnknown, errors.Aborted, errors.JobFailed):
             # A job does not move with the client, but a query without an output can run again.
             if spec.output.prefix or cluster is session.failover.cluster:
                 raise

@@ -38,3 +38,9 @@ class Cluster:
         self.stores = set(located.store_addresses) or self.stores
         if located.role.kind and located.role.epoch >= self.role.epoch:
             self.role = located.role
+
+    def check_owns(self, owner: "Cluster | None", method: str) -> None:
+        """The ID of a job or a bulk change may name a different one in another cluster."""
+        if owner and owner is not self:
+            raise errors.Aborted(f"{method} was interrupted: the client has moved from cluster "
+                                 f"{owner.id} to cluster {self.id}")

@@ -17,16 +17,21 @@ def succeeds(role: Message, cluster_id: int) -> bool:
 
 
 class Survey:
-    def __init__(self, addresses: Sequence[str], responses: Mapping[str, Message]) -> None:
-        """`responses` has the LocateResponse of each address that has responded."""
+    def __init__(self, addresses: Sequence[str], responses: Mapping[str, Message],
+                 known: Mapping[int, Message]) -> None:
+        """`responses` has the LocateResponse of each address that has responded, and `known` the
+        roles of earlier surveys."""
         self._addresses = addresses
         self.responses = {one: responses[one] for one in addresses if one in responses}
-        self.roles: dict[int, Message] = {}
-        """By cluster ID, in the order of the addresses."""
+        self.known = dict(known)
+        """The role with the highest epoch of each cluster that has ever responded."""
         for located in self.responses.values():
-            known = self.roles.setdefault(located.header.cluster_id, located.role)
-            if located.role.epoch > known.epoch or not known.kind:
-                self.roles[located.header.cluster_id] = located.role
+            role = self.known.setdefault(located.header.cluster_id, located.role)
+            if located.role.kind and located.role.epoch >= role.epoch:
+                self.known[located.header.cluster_id] = located.role
+        self.roles = {one.header.cluster_id: self.known[one.header.cluster_id]
+                      for one in self.responses.values()}
+        """Those of the clusters in this survey, in the order of the addresses."""
 
     def is_conclusive(self, explicit_id: int) -> bool:
         """Whether the responses give no reason to expect several clusters among the addresses."""
@@ -39,11 +44,14 @@ class Survey:
         return [address for address, located in self.responses.items()
                 if located.header.cluster_id == cluster_id]
 
+    def _supersedes(self, id: int, other_id: int) -> bool:
+        role, other = self.known[id], self.known.get(other_id, v1.ClusterRole())
+        return succeeds(role, other_id) and not (succeeds(other, id) and other.epoch > role.epoch)
+
     def _primaries(self) -> list[int]:
         """The primaries that are not superseded."""
-        return [id for id, role in self.roles.items() if role.kind == PRIMARY and not any(
-            succeeds(other, id) and not succeeds(role, other_id)
-            for other_id, other in self.roles.items())]
+        return [id for id, role in self.roles.items() if role.kind == PRIMARY
+                and not any(self._supersedes(other_id, id) for other_id in self.known)]
 
     def first_choice(self) -> int:
         """Requires a response."""
@@ -59,17 +67,12 @@ class Survey:
             return None
         return next((one for one in self._addresses if one in role.peer_addresses), None)
 
-    def successor(self, cluster_id: int, left: Mapping[int, int]) -> int:
-        """The cluster to move to, or 0. `left` has the epochs of the clusters that the client has
-        left, because one that has missed its replacement may still claim an earlier succession."""
+    def successor(self, cluster_id: int) -> int:
+        """The cluster to move to, or 0."""
         own = self.roles.get(cluster_id, v1.ClusterRole())
-        for id in self._primaries():
-            if id == cluster_id or succeeds(own, id) or self.roles[id].epoch <= left.get(id, -1):
-                continue
-            if succeeds(self.roles[id], cluster_id) or (
-                    own.kind in (STANDBY, REPLACED) and own.peer_cluster_id == id):
-                return id
-        return 0
+        named = own.peer_cluster_id if own.kind in (STANDBY, REPLACED) else 0
+        return next((id for id in self._primaries()
+                     if id == named or self._supersedes(id, cluster_id)), 0)
 
     def is_promoting(self, cluster_id: int, role: Message) -> bool:
         """Whether a cluster among the addresses is about to take over from this one."""

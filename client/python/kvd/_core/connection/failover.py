@@ -30,7 +30,7 @@ class Failover:
         self.cluster = Cluster(settings.cluster_id, Routing(settings.addresses, self._io.random()),
                                Login(self._io, settings), History())
         self.chosen = len(self._addresses) == 1
-        self._survey, self._surveyed_at = Survey([], {}), -math.inf
+        self._survey, self._surveyed_at = Survey([], {}, {}), -math.inf
         """The last complete survey, and its start."""
         self._obstacle: Exception = errors.Timeout("no store has responded")
         """The reason why the last survey has not led to the first choice."""
@@ -38,7 +38,6 @@ class Failover:
         """The cluster for which each address has last responded."""
         self._mixed = False
         """The addresses may belong to several clusters."""
-        self._left: dict[int, int] = {}
         self.after_fork()
 
     def after_fork(self) -> None:
@@ -152,7 +151,7 @@ class Failover:
     def _move(self, survey: Survey) -> None:
         former = self.cluster
         self._update(former, survey)
-        if self._settings.cluster_id or not (id := survey.successor(former.id, self._left)):
+        if self._settings.cluster_id or not (id := survey.successor(former.id)):
             return
         role, own = survey.roles[id], survey.addresses_of(id)
         planned = succeeds(role, former.id) and not role.forced
@@ -161,7 +160,7 @@ class Failover:
         cluster.settles_at = self._io.now() + (
             SETTLE_SECONDS_PLANNED if planned else SETTLE_SECONDS_FORCED)
         self._update(cluster, survey)
-        self._left[former.id], self.cluster = former.role.epoch, cluster
+        self.cluster = cluster
         log.warning("the client has moved from cluster %d to cluster %d at %s", former.id, id,
                     own[0])
 

@@ -1,6 +1,7 @@
 """A server stream that continues at another store when it breaks or stays silent."""
 import math
 
+from kvd._core.connection.cluster import Cluster
 from kvd._core.connection.failure import OUT_OF_RANGE, UNAVAILABLE, Failure
 from kvd._core.connection.liveness import ATTEMPT_SECONDS, CHECK_SECONDS, POLL_SECONDS
 from kvd._core.connection.stores import Stores, log
@@ -18,11 +19,12 @@ FROZEN_INTERVAL_SECONDS = 10.0
 
 class ResumingStream:
     def __init__(self, stores: Stores, method: str, request: Message, key: bytes = b"",
-                 silence: float = 4.0) -> None:
-        """The owner updates `request` after each response, so that it requests the remainder."""
+                 silence: float = 4.0, owner: Cluster | None = None) -> None:
+        """The caller updates `request` after each response, so that it requests the remainder.
+        `owner`: the only cluster at which the stream may continue."""
         self._stores, self._method, self._request, self._key = stores, method, request, key
         self._stream: Stream | None = None
-        self._cluster, self._address = stores.failover.cluster, ""
+        self._owner, self._cluster, self._address = owner, stores.failover.cluster, ""
         self._target: Target = "", ()
         self._silent_since = self._frozen_at = -math.inf
         self._silence, self._silent_for = silence, 0.0
@@ -95,6 +97,7 @@ class ResumingStream:
         stores, io, stream = self._stores, self._stores.io, self._stream
         if stream is None:
             cluster, group = await stores.locate(self._key, deadline)
+            cluster.check_owns(self._owner, self._method)
             self._cluster, self._address = cluster, cluster.routing.address_for(group, io.now())
             self._target = await cluster.login.target(self._address, ATTEMPT_SECONDS)
             if hasattr(self._request, "header"):

@@ -3,7 +3,7 @@ from kvd import errors
 from kvd._core.arguments import Duration, seconds
 from kvd._core.connection.cluster import Cluster
 from kvd._core.connection.failover import Failover, log as log
-from kvd._core.connection.failure import Failure
+from kvd._core.connection.failure import UNAVAILABLE, Failure
 from kvd._core.connection.liveness import (
     ATTEMPT_SECONDS, LOCAL_SECONDS, TRANSFER_BYTES_MIN, AttemptTimer, Liveness)
 from kvd._core.connection.long_call import long_call
@@ -94,10 +94,9 @@ class Stores:
         await self.locate(b"", deadline)
         while True:
             attempt, cluster = attempt + 1, self.failover.cluster
-            if owner and owner is not cluster:
-                raise (errors.OutcomeUnknown if ambiguous else errors.Aborted)(
-                    f"{method} was interrupted: the client has moved from cluster {owner.id} to "
-                    f"cluster {cluster.id}")
+            if ambiguous and owner is not cluster:
+                raise errors.OutcomeUnknown(f"{method} may have succeeded in the former primary")
+            cluster.check_owns(owner, method)
             address = cluster.routing.address_for(0, self.io.now())
             limit = min(ATTEMPT_SECONDS, deadline - self.io.now())
             try:
@@ -107,10 +106,14 @@ class Stores:
                 # A unary call is cheaper, but has a fixed timeout.
                 if (attempt == 1 and self.io.now() < began + LOCAL_SECONDS
                         and request.ByteSize() < TRANSFER_BYTES_MIN):
-                    return await self.io.call(target, method, request, limit + takes)
-                timer = AttemptTimer(self.liveness, target, limit + takes, deadline)
-                return await long_call(self.io, target, method, request, timer,
-                                       lambda _: cluster is not self.failover.cluster)
+                    response = await self.io.call(target, method, request, limit + takes)
+                else:
+                    timer = AttemptTimer(self.liveness, target, limit + takes, deadline)
+                    response = await long_call(self.io, target, method, request, timer,
+                                               lambda _: cluster is not self.failover.cluster)
+                if cluster is self.failover.cluster:
+                    return response
+                failure = Failure(UNAVAILABLE, "the former primary has responded", lost=True)
             except Failure as caught:
                 failure = caught
             # No other cluster recognises the repetition of such a call.

@@ -23,6 +23,7 @@ async def wait_until(io: IO, condition: Callable[[], bool], until: float) -> Non
 class Surveyor:
     def __init__(self, liveness: Liveness, settings: Settings) -> None:
         self._io, self._liveness, self._settings = liveness.io, liveness, settings
+        self._known: dict[int, Message] = {}
         self.logins = {address: Login(self._io, settings) for address in settings.addresses}
         """A token is valid in one cluster only."""
 
@@ -41,15 +42,16 @@ class Surveyor:
                     io.spawn(self._ask(address, 1000 if first else 1, outcomes))
             await wait_until(io, lambda: len(outcomes) > seen,
                              min(end, math.inf if hedges else began + SECOND_ADDRESS_SECONDS))
-            known = outcomes.copy()
-            seen, responses = len(known), {address: one for address, one in known.items()
-                                           if not isinstance(one, Exception)}
-            survey = Survey(addresses, responses)
+            arrived = outcomes.copy()
+            seen, responses = len(arrived), {address: one for address, one in arrived.items()
+                                             if not isinstance(one, Exception)}
+            survey = Survey(addresses, responses, self._known)
             if any(role.kind == PRIMARY for role in survey.roles.values()):
                 end = min(end, io.now() + AFTER_PRIMARY_SECONDS)
             if (seen == len(addresses) or io.now() >= end
                     or first and survey.is_conclusive(self._settings.cluster_id)):
-                return survey, {address: known.get(address, silence()) for address in asked
+                self._known = survey.known
+                return survey, {address: arrived.get(address, silence()) for address in asked
                                 if address not in responses}
 
     async def _ask(self, address: str, shards: int, outcomes: dict[str, Message]) -> None:
