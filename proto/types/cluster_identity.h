@@ -62,6 +62,8 @@ inline constexpr uint32_t kExtendedSqlClusterVersion = 22;
 inline constexpr uint32_t kServedRecipesClusterVersion = 23;
 inline constexpr uint32_t kSuccessorClusterVersion = 24;
 inline constexpr uint32_t kPrimaryClockClusterVersion = 24;
+inline constexpr uint32_t kSavedKeysClusterVersion = 24;
+inline constexpr uint32_t kHeartbeatBypassClusterVersion = 24;
 inline constexpr uint32_t kProgramClusterVersion = 24;
 
 struct ClusterIdentity {

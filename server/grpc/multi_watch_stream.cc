@@ -91,6 +91,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   void Start(uint64_t id, v1::WatchRequest request) {
     ++ticket_->connection().usage.requests;
     Watch& watch = watches_[id];
+    announces_ = announces_ || request.announce();
     watch.request = std::move(request);
     watch.start = owner_->loop_->Now();
     absl::Status status = watch.pass.Begin(owner_->gate_, peer_, &watch.request);
@@ -180,13 +181,14 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
     std::vector<uint64_t> ids;
     size_t bytes = Fill(&message, &ids);
     writing_ = true;
-    WriteAnnounced(&stream_, &message, bytes, [this, bytes, ids = std::move(ids)](bool ok) {
-      writing_ = false;
-      ticket_->ReturnBuffers(bytes);
-      counted_ -= bytes;
-      if (end_) return Finish();
-      ok ? OnWritten(ids) : End(absl::CancelledError("the client disconnected"));
-    });
+    WriteAnnounced(&stream_, &message, announces_ ? bytes : 0,
+                   [this, bytes, ids = std::move(ids)](bool ok) {
+                     writing_ = false;
+                     ticket_->ReturnBuffers(bytes);
+                     counted_ -= bytes;
+                     if (end_) return Finish();
+                     ok ? OnWritten(ids) : End(absl::CancelledError("the client disconnected"));
+                   });
   }
 
   void OnWritten(const std::vector<uint64_t>& ids) {
@@ -225,6 +227,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   bool reading_ = false;  // until the request is executed
   bool writing_ = false;
   bool half_closed_ = false;
+  bool announces_ = false;
   std::optional<absl::Status> end_;
 };
 

@@ -156,6 +156,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
   void TakeIncoming() {
     constexpr int kFewItems = 16;
     FindOwner();
+    announces_ = announces_ || incoming_.announce();
     size_t bytes = incoming_.items_size() <= kFewItems ? incoming_.ByteSizeLong() : kReadAheadBytes;
     if (HasItems()) {
       read_ahead_bytes_ += bytes;
@@ -288,7 +289,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     }
     unsent_.erase(unsent_.begin(), next);
     writing_ = true;
-    WriteAnnounced(&stream_, &response_, bytes, [this, bytes, buffered](bool ok) {
+    WriteAnnounced(&stream_, &response_, announces_ ? bytes : 0, [this, bytes, buffered](bool ok) {
       writing_ = false;
       being_written_.clear();
       Left(bytes, buffered);
@@ -343,6 +344,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
   std::set<admission::ConnectionPtr> connections_;  // of this ticket and all earlier ones
   uint64_t generation_ = 0;  // of the rules that determined the ticket's owner
   bool from_store_ = false;
+  bool announces_ = false;
   admission::WorkClass blocked_on_ = admission::WorkClass::kContinuation;
   bool awaits_turn_ = false;
   bool reading_ = false;

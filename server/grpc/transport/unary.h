@@ -40,7 +40,8 @@ class StreamCall : public std::enable_shared_from_this<Stream> {
     });
   }
   // Writes a message of `bytes`, and may take its contents. gRPC shows the reader no progress
-  // within a message, so a large one is announced first: see transfer_probe.h.
+  // within a message, so a large one is announced first: see transfer_probe.h. `bytes` is 0 for a
+  // reader that expects no announcements.
   template <class Writer, class Message, class Callback>
   void WriteAnnounced(Writer* writer, Message* message, size_t bytes, Callback written) {
     if (bytes < kAnnouncedBytesMin) return writer->Write(*message, Tag(std::move(written)));

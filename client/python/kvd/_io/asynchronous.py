@@ -68,7 +68,7 @@ class Outgoing:
     deadline."""
 
     def __init__(self, channel: Channel, timer: AttemptTimer) -> None:
-        self.channel, self.request, self.size = channel, v1.PipelineRequest(), 0
+        self.channel, self.request, self.size = channel, v1.PipelineRequest(announce=True), 0
         self.timer = timer
         self.responses: list[asyncio.Future[Message]] = []
         self.deadlines: list[float] = []

@@ -96,7 +96,7 @@ class BlockingIO(System):
                 timer.note_response(announces=False)
                 items = to_pipeline_response(item, response).items
             else:
-                request = v1.PipelineRequest(items=[item]).SerializeToString()
+                request = v1.PipelineRequest(items=[item], announce=True).SerializeToString()
                 timer.expect(len(request))
                 call = channel.inline_pipeline(request, timeout=timer.deadline - began,
                                                metadata=metadata)

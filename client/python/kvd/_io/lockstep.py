@@ -85,7 +85,7 @@ class Lockstep:
     def _send(self, message: dict[int, Exchange]) -> tuple[Any, AttemptTimer]:
         (address, metadata), _, _ = next(iter(message.values()))
         items, timers = zip(*(one[1:] for one in message.values()))
-        request = v1.PipelineRequest(items=items).SerializeToString()
+        request = v1.PipelineRequest(items=items, announce=True).SerializeToString()
         timer = max(timers, key=lambda one: (one.seconds, one.deadline))
         timer.expect(len(request))
         timer.restarted_at = time.monotonic()

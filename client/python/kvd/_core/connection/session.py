@@ -186,8 +186,9 @@ class Session(Stores):
         wait = request.wait.ms / 1000 if kind in WAITS else 0
         timer = AttemptTimer(self.liveness, target, limit + wait, deadline + wait)
         if wait > SHORT_WAIT_SECONDS:
+            message = v1.PipelineRequest(items=[item], announce=True)
             result, = (await long_call(
-                self.io, target, "Kv/Pipeline", v1.PipelineRequest(items=[item]), timer,
+                self.io, target, "Kv/Pipeline", message, timer,
                 functools.partial(self._abandons_wait, cluster, target))).items
         else:
             result = await self.io.exchange(target, item, timer)
