@@ -30,7 +30,7 @@ set(SRCS foundation/base/check.cc foundation/encoding/bytes.cc foundation/encodi
   foundation/names/host_port.cc foundation/runtime/grpc/channel.cc foundation/runtime/grpc/cq_loop.cc
   foundation/runtime/grpc/cq_loop_helping.cc foundation/runtime/random_id.cc
   foundation/runtime/running_loop.cc foundation/tls/pem.cc foundation/tls/tls_files.cc
-  items/items.cc network/grpc/grpc_network.cc types/error.cc types/page_token.cc types/row_block.cc)
+  items/items.cc network/grpc/grpc_network.cc network/grpc/transfer_probe.cc types/error.cc types/page_token.cc types/row_block.cc)
 list(TRANSFORM SRCS PREPEND ${PROTO}/)
 file(GLOB_RECURSE LIBRARY CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/lib/*.cc)
 add_library(kvd_client_objects OBJECT ${SRCS} ${LIBRARY} ${GENERATED})

@@ -18,7 +18,7 @@ class Network {
   virtual ~Network() = default;
   // Sends `item` to the store at `address` (host:port). Calls back once. UNAVAILABLE: certainly not
   // executed; any other error: it is not known whether it was. `timeout` may restart whenever the
-  // store responds to an earlier call (queue_progress.h).
+  // store responds to an earlier call (queue_progress.h), or to a probe during a large transfer.
   virtual void Call(const std::string& address, RequestItem item, Duration timeout,
                     std::function<void(absl::StatusOr<ResponseItem>)> done) = 0;
 };

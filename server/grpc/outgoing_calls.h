@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/network/grpc/grpc_network.h"
 
 namespace kvd::service {
@@ -22,26 +23,33 @@ class OutgoingCalls {
   OutgoingCalls(CqLoop* loop, client::GrpcNetwork* network) : loop_(loop), network_(network) {}
 
   // Serializes the request before it returns. Later calls `done` once, on the loop, with an
-  // absl::StatusOr<Response>.
+  // absl::StatusOr<Response>. During a large transfer to or from the store, `timeout` counts from
+  // its last sign of life: see transfer_probe.h.
   template <class Stub, class Request, class Response, class Done>
   void Start(const std::string& address, StubMethod<Stub, Request, Response> method,
              const Request& request, Duration timeout, Done done) {
-    struct Call {
-      grpc::ClientContext context;
-      Response response;
-      grpc::Status status;
-    };
-    Stub stub(network_->ChannelTo(address));
-    auto call = std::make_shared<Call>();
-    call->context.set_deadline(std::chrono::steady_clock::now() + timeout);
+    auto call = std::make_shared<Call>(loop_, network_->ProbeOf(address), timeout);
+    auto response = std::make_shared<Response>();
     in_flight_.insert(&call->context);
-    CqTag* finished = CqOnce::Make([this, call, done = std::move(done)](bool) {
-      in_flight_.erase(&call->context);
-      if (!call->status.ok()) return done(client::FromGrpc(call->status));
-      done(std::move(call->response));
-    });
-    (stub.*method)(&call->context, request, loop_->queue())
-        ->Finish(&call->response, &call->status, finished);
+    const size_t bytes = request.ByteSizeLong();
+    if (bytes >= kAnnouncedBytesMin) call->transfer = call->probe->Begin(bytes);
+    const auto reader = (Stub(network_->ChannelTo(address, UseFor(bytes))).*method)(
+        &call->context, request, loop_->queue());
+    // The metadata precedes the response, whose size is unknown.
+    reader->ReadInitialMetadata(CqOnce::Make([call](bool ok) {
+      if (ok && call->timer != nullptr) call->transfer = call->probe->Begin(kMessageBytesMax);
+    }));
+    reader->Finish(
+        response.get(), &call->status,
+        CqOnce::Make([this, call, response, done = std::move(done)](bool) {
+          in_flight_.erase(&call->context);
+          call->transfer = nullptr;
+          const bool expired = std::exchange(call->timer, nullptr) == nullptr;
+          if (call->status.ok()) return done(std::move(*response));
+          done(client::FromGrpc(
+              expired ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded")
+                      : call->status));
+        }));
   }
 
   // Makes the calls in flight fail. Their callbacks still run.
@@ -50,6 +58,26 @@ class OutgoingCalls {
   }
 
  private:
+  struct Call {
+    Call(CqLoop* loop_in, std::shared_ptr<client::TransferProbe> probe_in, Duration timeout_in)
+        : loop(loop_in), probe(std::move(probe_in)), timeout(timeout_in) {
+      timer = loop->After(timeout, [this] { Expire(); });
+    }
+    void Expire() {
+      const MonotonicTime now = loop->Now(), end = probe->alive_at() + timeout;
+      timer = end > now ? loop->After(end - now, [this] { Expire(); }) : nullptr;
+      if (timer == nullptr) context.TryCancel();
+    }
+
+    CqLoop* const loop;
+    const std::shared_ptr<client::TransferProbe> probe;
+    const Duration timeout;
+    grpc::ClientContext context;
+    grpc::Status status;
+    client::TransferProbe::Transfer transfer;
+    std::unique_ptr<Timer> timer;  // null once the call has expired or finished
+  };
+
   CqLoop* const loop_;
   client::GrpcNetwork* const network_;
   std::set<grpc::ClientContext*> in_flight_;

@@ -43,8 +43,9 @@ absl::Status FromGrpc(const grpc::Status& status) {
 // Kept alive by the operations under way.
 class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(CqLoop* loop, const std::shared_ptr<grpc::Channel>& channel, bool sealed)
-      : loop_(loop), sealed_(sealed), stub_(v1::Kv::NewStub(channel)) {}
+  Stream(CqLoop* loop, const std::shared_ptr<grpc::Channel>& channel, bool sealed,
+         std::shared_ptr<TransferProbe> probe)
+      : loop_(loop), sealed_(sealed), probe_(std::move(probe)), stub_(v1::Kv::NewStub(channel)) {}
 
   bool closed() const { return closed_; }
   // The store has answered: calls are sent at once.
@@ -92,6 +93,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     bool sent = false;
     MonotonicTime begin;
     Duration timeout;
+    TransferProbe::Transfer upload;  // set if its message was large
     std::function<void(absl::StatusOr<ResponseItem>)> done;
   };
 
@@ -119,7 +121,9 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     for (auto it = pending_.begin(); it != pending_.end();) {
       const auto& [id, call] = *it;
       // A call that is not sent in time must never be sent: its deadline may have passed.
-      MonotonicTime since = call.sent ? std::max(call.begin, progress_.AdvancedAt(id)) : call.begin;
+      MonotonicTime since =
+          call.sent ? std::max({call.begin, progress_.AdvancedAt(id), probe_->alive_at()})
+                    : call.begin;
       MonotonicTime end = since + TimeoutOf(call);
       if (end <= now) {
         expired.push_back(std::move(pending_.extract(it++).mapped()));
@@ -166,6 +170,11 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     }
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(taken));
     if (request_.items().empty()) return;
+    request_.set_announce(true);
+    if (bytes >= kAnnouncedBytesMin) {
+      const TransferProbe::Transfer upload = probe_->Begin(bytes);
+      for (const RequestItem& item : request_.items()) pending_.at(item.id()).upload = upload;
+    }
     writing_ = true;
     stream_->Write(request_, Tag([this](bool ok) {
                      writing_ = false;
@@ -179,6 +188,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
       reading_ = false;
       if (!ok) return Close();
       MonotonicTime now = loop_->Now();
+      download_ =
+          response_.announced_bytes() == 0 ? nullptr : probe_->Begin(response_.announced_bytes());
       progress_.ForgetBefore(pending_.empty() ? next_id_ : pending_.begin()->first);
       for (ResponseItem& item : *response_.mutable_items()) {
         if (sealed_ && !(item.has_sealed() && Unseal(&item))) return Close();
@@ -209,6 +220,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   void Close() {
     if (closed_) return;
     closed_ = true;
+    download_ = nullptr;
     context_.TryCancel();
     stream_->Finish(&status_, Tag([this](bool) { FailAll(); }));
   }
@@ -225,6 +237,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
 
   CqLoop* const loop_;
   const bool sealed_;
+  const std::shared_ptr<TransferProbe> probe_;
+  TransferProbe::Transfer download_;  // set while an announced message arrives
   const std::unique_ptr<v1::Kv::Stub> stub_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::PipelineRequest, v1::PipelineResponse>> stream_;
@@ -252,22 +266,27 @@ GrpcNetwork::~GrpcNetwork() { Stop(); }
 void GrpcNetwork::Stop() {
   stopped_ = true;
   for (auto& [address, store] : stores_) {
-    if (store.stream != nullptr) store.stream->Stop();
+    for (const Connection* connection : {&store.calls, &store.uploads}) {
+      if (connection->stream != nullptr) connection->stream->Stop();
+    }
+    store.probe->Stop();
   }
 }
 
 GrpcNetwork::Store& GrpcNetwork::StoreAt(const std::string& address) {
   if (auto known = stores_.find(address); known != stores_.end()) return known->second;
-  return stores_.try_emplace(address, Store{SteadyChannel(address, security_), nullptr})
-      .first->second;
+  Store store{{SteadyChannel(address, security_), nullptr},
+              {SteadyChannel(address, security_, ChannelUse::kUploads), nullptr},
+              std::make_shared<TransferProbe>(loop_, address, security_)};
+  return stores_.try_emplace(address, std::move(store)).first->second;
 }
 
-std::shared_ptr<grpc::Channel> GrpcNetwork::ChannelTo(const std::string& address) {
-  return StoreAt(address).channel.Get(loop_->Now());
+std::shared_ptr<grpc::Channel> GrpcNetwork::ChannelTo(const std::string& address, ChannelUse use) {
+  return StoreAt(address).For(use).channel.Get(loop_->Now());
 }
 
-bool GrpcNetwork::WouldWait(const std::string& address) {
-  SteadyChannel& channel = StoreAt(address).channel;
+bool GrpcNetwork::WouldWait(const std::string& address, ChannelUse use) {
+  SteadyChannel& channel = StoreAt(address).For(use).channel;
   (void)channel.Get(loop_->Now());
   return channel.WouldWait(loop_->Now());
 }
@@ -283,14 +302,15 @@ void GrpcNetwork::Call(const std::string& address, RequestItem item, Duration ti
         " attempt=", writer.attempt(), " to=", address, "\n");
   }
   if (stopped_) return done(absl::UnavailableError("the client is stopping"));
-  auto& stream = StoreAt(address).stream;
+  const ChannelUse use = item.has_get() ? ChannelUse::kCalls : UseFor(item.ByteSizeLong());
+  auto& stream = StoreAt(address).For(use).stream;
   bool established = stream != nullptr && stream->established() && !stream->closed();
-  if (!established && WouldWait(address)) {
+  if (!established && WouldWait(address, use)) {
     loop_->Post([done = std::move(done)] { done(absl::UnavailableError("is unreachable")); });
     return;
   }
   if (stream == nullptr || stream->closed()) {
-    stream = std::make_shared<Stream>(loop_, ChannelTo(address), sealed_);
+    stream = std::make_shared<Stream>(loop_, ChannelTo(address, use), sealed_, ProbeOf(address));
     stream->Start();
   }
   stream->Call(std::move(item), timeout, std::move(done));

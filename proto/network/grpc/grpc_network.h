@@ -12,6 +12,7 @@
 #include "kvd/v1/kv.grpc.pb.h"
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "proto/network/grpc/transfer_probe.h"
 #include "proto/network/network.h"
 
 namespace kvd::client {
@@ -28,18 +29,30 @@ class GrpcNetwork : public Network {
 
   // The channel to an address, shared with the pipeline's. To be asked for anew for every call: one
   // that fails for long is replaced.
-  std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address);
+  std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address,
+                                           ChannelUse use = ChannelUse::kCalls);
   // Whether a call to an address would wait for a connection that does not come about soon.
-  bool WouldWait(const std::string& address);
+  bool WouldWait(const std::string& address, ChannelUse use = ChannelUse::kCalls);
+  // Shared by all calls to the address.
+  const std::shared_ptr<TransferProbe>& ProbeOf(const std::string& address) {
+    return StoreAt(address).probe;
+  }
   const Security& security() const { return security_; }
   // Ends all streams; their calls fail.
   void Stop();
 
  private:
   class Stream;
-  struct Store {
+  struct Connection {
     SteadyChannel channel;
     std::shared_ptr<Stream> stream;  // null until it is first called
+  };
+  struct Store {
+    Connection calls;
+    Connection uploads;
+    std::shared_ptr<TransferProbe> probe;
+
+    Connection& For(ChannelUse use) { return use == ChannelUse::kCalls ? calls : uploads; }
   };
   Store& StoreAt(const std::string& address);
 

@@ -37,7 +37,8 @@ auto Responder(StoreDone done, Fill fill) {
 class StoreCaller {
  public:
   virtual ~StoreCaller() = default;
-  // Calls back once, on the loop, within `timeout`, unless the caller is gone by then.
+  // Calls back once, on the loop, unless the caller is gone by then. `timeout` bounds the
+  // store's silence: it restarts during a large transfer.
   virtual void Call(const std::string& address, wire::StoreRequest request, Duration timeout,
                     StoreDone done) = 0;
 };

@@ -22,7 +22,9 @@ std::string TargetOf(const std::string& address) {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security) {
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security,
+                                           ChannelUse use) {
+  const int upload_ms = use == ChannelUse::kUploads ? 120'000 : 0;
   grpc::ChannelArguments arguments;
   // A proxy that the environment names, for programs that browse, does not know the stores.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
@@ -38,10 +40,10 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Sec
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 500);
   // Of a host that has vanished nothing else is heard.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000 + upload_ms);
   // Later versions of gRPC wait this long for the response to a ping instead, by default a minute.
   // It also applies to pings that queue behind data on a slow link, so it is longer.
-  arguments.SetInt("grpc.http2.ping_timeout_ms", 10'000);
+  arguments.SetInt("grpc.http2.ping_timeout_ms", 10'000 + upload_ms);
   arguments.SetMaxSendMessageSize(-1);
   arguments.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax) * 2);
   auto credentials =
@@ -54,7 +56,7 @@ const std::shared_ptr<grpc::Channel>& SteadyChannel::Get(MonotonicTime now) {
   if (channel_ != nullptr) state_ = connect();
   bool failed = state_ == GRPC_CHANNEL_TRANSIENT_FAILURE && now - made_at_ > kChannelRenewal;
   if (channel_ == nullptr || failed) {
-    channel_ = MakeChannel(address_, security_);
+    channel_ = MakeChannel(address_, security_, use_);
     made_at_ = now;
     (void)connect();
   }

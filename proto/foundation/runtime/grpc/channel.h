@@ -35,18 +35,39 @@ class ChannelSecurity {
   virtual ~ChannelSecurity() = default;
   // For a new channel to HOST:PORT.
   virtual std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) = 0;
+  // A login is valid in one cluster only. Returns a variant that logs in at each address
+  // separately; null if there are no logins.
+  virtual std::shared_ptr<ChannelSecurity> SeparateLogins() { return nullptr; }
+  // Replaces the shared login by that variant's login at the address.
+  virtual void UseLoginAt(const std::string& /*address*/) {}
 };
 // Null: no TLS.
 using Security = std::shared_ptr<ChannelSecurity>;
 
+// For channels to addresses that may belong to several clusters.
+inline Security ForEachAddress(const Security& security) {
+  const Security separate = security == nullptr ? nullptr : security->SeparateLogins();
+  return separate != nullptr ? separate : security;
+}
+
+// A keepalive ping waits behind a request of this size, for longer than its timeout if the link is
+// slow. Such requests use a channel for uploads, which has a longer timeout.
+inline constexpr size_t kUploadBytesMin = 1 << 20;
+enum class ChannelUse : uint8_t { kCalls, kUploads };
+inline ChannelUse UseFor(size_t request_bytes) {
+  return request_bytes < kUploadBytesMin ? ChannelUse::kCalls : ChannelUse::kUploads;
+}
+
 // To HOST:PORT, with a connection of its own, and never through a proxy.
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security);
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const Security& security,
+                                           ChannelUse use = ChannelUse::kCalls);
 
 // The channel to an address, replaced when it is of no more use. One thread.
 class SteadyChannel {
  public:
-  explicit SteadyChannel(std::string address, Security security = nullptr)
-      : address_(std::move(address)), security_(std::move(security)) {}
+  explicit SteadyChannel(std::string address, Security security = nullptr,
+                         ChannelUse use = ChannelUse::kCalls)
+      : address_(std::move(address)), security_(std::move(security)), use_(use) {}
 
   // The channel to use now. Connects if it is not connected.
   const std::shared_ptr<grpc::Channel>& Get(MonotonicTime now);
@@ -59,6 +80,7 @@ class SteadyChannel {
  private:
   const std::string address_;
   const Security security_;
+  const ChannelUse use_;
   std::shared_ptr<grpc::Channel> channel_;
   MonotonicTime made_at_;
   grpc_connectivity_state state_ = GRPC_CHANNEL_IDLE;
