@@ -95,8 +95,18 @@ void SnapshotSender::SendMore() {
   }
 }
 
+Duration SnapshotSender::TransferTime() const {
+  constexpr uint64_t kBytesPerMillisecondMin = 64;
+  // A new replica often misses the first chunk, which travels alone and is cheap to repeat.
+  constexpr uint64_t kRepeatableBytes = 512 << 10;
+  if (acked_ + 1 >= offsets_.size()) return Duration::zero();
+  const uint64_t bytes = offsets_[acked_ + 1] - offsets_[acked_];
+  if (acked_ == 0 && bytes <= kRepeatableBytes) return Duration::zero();
+  return milliseconds(bytes / kBytesPerMillisecondMin);
+}
+
 void SnapshotSender::OnTimer() {
-  auto now = loop_->Now();
+  auto now = loop_->Now() - TransferTime();
   if (now - last_progress_ >= options_.give_up_after) return Finish(false);
   if (now - std::max(last_sent_, last_progress_) >= options_.resend_after) {
     next_ = acked_;

@@ -43,6 +43,8 @@ class SnapshotSender {
  private:
   void SendMore();
   void OnTimer();
+  // The time that a slow link may need for the oldest unacknowledged chunk.
+  Duration TransferTime() const;
   void Finish(bool installed);
 
   Loop* const loop_;

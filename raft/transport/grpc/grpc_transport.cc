@@ -1,10 +1,12 @@
 #include "raft/transport/grpc/grpc_transport.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "proto/foundation/runtime/grpc/channel.h"
 #include "proto/foundation/runtime/running_loop.h"
+#include "raft/transport/grpc/bypass_link.h"
 #include "raft/transport/wire/who.h"
 #include "raft/transport/wire/wire.h"
 
@@ -24,6 +26,7 @@ struct GrpcTransport::Peer {
     outgoing.reset();
     if (chunks) chunks->Stop();
     chunks.reset();
+    bypass.reset();
   }
 
   const StoreId store;
@@ -39,6 +42,9 @@ struct GrpcTransport::Peer {
   std::shared_ptr<OutgoingLink> outgoing;  // null until wanted, and while it pauses
   std::unique_ptr<Timer> pause;
   std::shared_ptr<ChunkStream> chunks;
+  MonotonicTime chunks_until = kLongAgo;  // snapshot chunks may be in flight until then
+  std::unique_ptr<BypassLink> bypass;     // null until it is needed
+  MonotonicTime bypass_opened = kLongAgo;
 };
 
 GrpcTransport::GrpcTransport(CqLoop* loop, const GrpcTransportOptions& options,
@@ -239,12 +245,35 @@ void GrpcTransport::Send(StoreId to, std::vector<GroupMessage> messages) {
   if (peer == nullptr) return;
   for (const GroupMessage& m : messages) peer->queue.outbox.Add(m);
   Flush(*peer);
+  Bypass(*peer, messages);
+}
+
+void GrpcTransport::Bypass(Peer& peer, const std::vector<GroupMessage>& messages) {
+  auto is_urgent = [](const GroupMessage& m) { return IsUrgent(m.message); };
+  if (identity_.version < kHeartbeatBypassClusterVersion || peer.address.empty() ||
+      std::ranges::none_of(messages, is_urgent))
+    return;
+  const MonotonicTime now = loop_->Now();
+  const MessageLink* link = OpenLink(peer);
+  if (link == nullptr || !link->IsCongested(/*shared=*/now < peer.chunks_until)) return;
+  if (peer.bypass == nullptr || peer.bypass->ended()) {
+    if (now < peer.bypass_opened + options_.reconnect_after) return;
+    peer.bypass_opened = now;
+    peer.bypass = std::make_unique<BypassLink>(loop_, &damaged_, peer.address, options_.security,
+                                               options_.answer_within, [this] { return Hello(); });
+  }
+  for (const GroupMessage& m : messages) {
+    if (is_urgent(m)) peer.bypass->Send(m);
+  }
+  peer.bypass->Flush();
 }
 
 void GrpcTransport::SendChunk(StoreId to, SnapshotChunk chunk) {
   KVD_CHECK_LOOP(loop_);
   Peer* peer = PeerAt(to);
-  if (peer != nullptr && peer->chunks != nullptr) peer->chunks->Send(std::move(chunk));
+  if (peer == nullptr || peer->chunks == nullptr) return;
+  peer->chunks_until = loop_->Now() + std::chrono::minutes(1);
+  peer->chunks->Send(std::move(chunk));
 }
 
 void GrpcTransport::SendAck(StoreId to, SnapshotAck ack) {

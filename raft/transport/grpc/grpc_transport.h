@@ -102,6 +102,7 @@ class GrpcTransport : public Transport {
   // Empty, or why nothing of that store's is taken in.
   std::string WhyRefused(StoreId store) const;
 
+  Duration answer_within() const { return options_.answer_within; }
   ClusterId cluster() const { return options_.cluster; }
   // Told to peers, and compared with what they tell, from cluster version 2 on.
   const ClusterIdentity& identity() const { return identity_; }
@@ -119,6 +120,8 @@ class GrpcTransport : public Transport {
   Peer& PeerOf(StoreId to);
   void Connect(Peer& peer, const std::string& address);
   void Flush(Peer& peer);
+  // Repeats the urgent messages on a second connection, if the first one is congested.
+  void Bypass(Peer& peer, const std::vector<GroupMessage>& messages);
   MessageLink* OpenLink(const Peer& peer) const;
   void StartLink(Peer& peer);
   void OnLinkEnded(Peer& peer, bool was_open, const std::string& why);

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -89,8 +90,12 @@ class GrpcTransportService::IncomingLink : public MessageLink {
             "store ", from_.value(),
             " is also running as another process, or this process has an old copy of its data");
       }
-      owner_->on_hello_(from_, batch->hello().address());
-      if (!owner_->stopped_) set_queue(owner_->transport_->Attach(from_, this));
+      if (batch->hello().bypass()) {
+        set_queue(&bypass_queue_.emplace(/*bytes_max=*/0, owner_->transport_->answer_within()));
+      } else {
+        owner_->on_hello_(from_, batch->hello().address());
+        if (!owner_->stopped_) set_queue(owner_->transport_->Attach(from_, this));
+      }
     }
     if (owner_->stopped_) return "the store is stopping";
     // It may have been removed since it said hello.
@@ -109,7 +114,7 @@ class GrpcTransportService::IncomingLink : public MessageLink {
   void Cancel() override { context_.TryCancel(); }
   void Ended(const std::string& why) override {
     set_queue(nullptr);
-    if (from_) {
+    if (from_ && !bypass_queue_) {
       owner_->transport_->Detach(from_, this);
       owner_->transport_->NoteEnded(from_, who_);
     }
@@ -121,8 +126,9 @@ class GrpcTransportService::IncomingLink : public MessageLink {
   GrpcTransportService* const owner_;
   grpc::ServerContext context_;
   grpc::ServerAsyncReaderWriter<Batch, Batch> stream_;
-  StoreId from_;  // 0 until it has said hello
-  pb::Who who_;   // as it has said
+  StoreId from_;                           // 0 until it has said hello
+  pb::Who who_;                            // as it has said
+  std::optional<PeerQueue> bypass_queue_;  // of a bypass, which only confirms batches
 };
 
 class GrpcTransportService::IncomingChunks : public CqTag {

@@ -13,11 +13,11 @@ constexpr size_t kMessageBytes = 128;  // about, without its entries
 constexpr size_t kAckBytes = 64;
 // What is behind so much gets there late.
 constexpr size_t kAheadBytes = 64 << 10;
+}  // namespace
 
 bool IsUrgent(const Message& m) {
   return m.type == MessageType::kHeartbeat || m.type == MessageType::kHeartbeatReply;
 }
-}  // namespace
 
 pb::MessageBatch* MessageOutbox::RoomFor(size_t bytes, bool urgent) {
   if (urgent && bytes_ > kAheadBytes) {

@@ -8,6 +8,9 @@
 
 namespace kvd::raft {
 
+// Whether a delay of the message can cause an election.
+bool IsUrgent(const Message& m);
+
 class MessageOutbox {
  public:
   // What would wait beyond `bytes_max` is dropped, as Raft allows.

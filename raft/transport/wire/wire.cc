@@ -107,6 +107,7 @@ void WriteHello(Writer& w, const internal::v1::Hello& hello) {
   w.Varint(hello.store_id());
   w.Bytes(hello.address());
   w.Varint(hello.protocol());
+  if (hello.bypass()) w.Varint(1);
   if (!hello.has_who()) return;
   const internal::v1::Who& who = hello.who();
   for (uint64_t number : {uint64_t{who.version()}, who.birth(), who.reign(), who.reign_mark(),
