@@ -65,9 +65,23 @@ absl::StatusOr<WatchPagePtr> Subscription::Named(const WatchPagePtr& page) {
   return renamed;
 }
 
+// A client may learn of a promotion before this store has received the new history.
+bool Subscription::MayAwaitPromotion() const {
+  constexpr Duration kHistoryDelayMax = std::chrono::seconds(3);
+  return dispatcher_->role().peer_cluster_id() != 0 &&
+         guard_.name().nonce != dispatcher_->history().name().nonce &&
+         loop_->Now() < began_ + kHistoryDelayMax;
+}
+
 void Subscription::Next(SharedWatch::Callback callback) {
-  if (absl::Status covered = guard_.Check(dispatcher_->history()); !covered.ok())
-    return callback(covered);
+  if (absl::Status covered = guard_.Check(dispatcher_->history()); !covered.ok()) {
+    if (!MayAwaitPromotion()) return callback(covered);
+    pending_ = std::move(callback);
+    recheck_ = loop_->After(milliseconds(50), [this] {
+      if (pending_ != nullptr) shared_from_this()->Next(std::exchange(pending_, nullptr));
+    });
+    return;
+  }
   if (position_.at) ChooseReader();
   if (position_ < reader_->position()) {
     WatchPagePtr page = reader_->Retained(position_);

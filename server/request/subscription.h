@@ -40,6 +40,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
  private:
   friend struct WatchDirectory;
 
+  bool MayAwaitPromotion() const;
   void ChooseReader();
   // Returns the page with this watch's name in its token, unless the history has forked.
   absl::StatusOr<WatchPagePtr> Named(const WatchPagePtr& page);
@@ -55,6 +56,8 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   std::shared_ptr<SharedWatch> reader_;
   ChangePoint position_;  // zero before the first response
   SharedWatch::Callback pending_;
+  const MonotonicTime began_ = loop_->Now();
+  std::unique_ptr<Timer> recheck_;  // of the history
 };
 
 }  // namespace kvd::watch
