@@ -54,6 +54,8 @@ def test_the_overview_shows_the_lag_of_a_standby(page):
         page.url = Api(primary).url
         page.visit("")
         page.shows("Replicated up to")
+        standby.ctl("standby", "promote", "--planned")
+        page.shows("Replaced by cluster")
         page.get("about:blank")
 
 

@@ -16,7 +16,15 @@ const ROLES: Record<v1.StandbyStatus["state"], string> = {
   PROMOTING: "Being promoted",
 };
 
-function progressOf({ expected, replicated, silent_s }: v1.StandbyStatus.Follower): string {
+function roleOf({ state, role, saving }: v1.StandbyStatus): string {
+  if (saving) return "Saving the keys that it discards";
+  const replaced = state === "READ_ONLY" && role?.kind === "REPLACED";
+  return replaced ? `Replaced by cluster ${role.peer_cluster_id}` : ROLES[state];
+}
+
+function progressOf(follower: v1.StandbyStatus.Follower): string {
+  const { expected, promoted, replicated, silent_s } = follower;
+  if (promoted) return "It has been promoted";
   if (expected) return "The former primary, not following yet";
   const copy = replicated === "0" ? "No complete copy" : `Replicated up to ${dateTime(replicated)}`;
   return `${copy}, last heard ${silent_s} s ago`;
@@ -34,7 +42,8 @@ export function Standby(): ReactNode {
     <section className="card" aria-label="Replication">
       <Facts
         facts={{
-          Role: ROLES[status.state],
+          Role: roleOf(status),
+          "Also writable": status.other_primaries.map((id) => `Cluster ${id}`).join(", "),
           Primary: status.addresses.join(", "),
           Lag: follows && status.replicated !== "0" && lag,
           "A promotion keeps": follows && kept,
