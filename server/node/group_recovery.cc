@@ -51,7 +51,7 @@ absl::Status GroupRecovery::CheckGone(const v1::RecoverGroupRequest& request) co
     return absl::FailedPreconditionError(
         absl::StrCat("store ", m.store.value(),
                      " has not been removed from the cluster: first run kvctl store remove ",
-                     m.store.value(), " --lost"));
+                     m.store.value(), " --lost, which discards its replicas"));
   }
   return absl::OkStatus();
 }

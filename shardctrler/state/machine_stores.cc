@@ -185,10 +185,11 @@ absl::Status Machine::SetStoreState(const Command& command, const Context& conte
                      " is the last serving store: no other store can take its replicas"));
   }
   if (command.state == StoreState::kGone && !command.lost && state_.HoldsReplica(command.store)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "store ", command.store.value(), " still has replicas: first run kvctl store drain ",
-        command.store.value(), " --wait; if the store is lost: kvctl store remove ",
-        command.store.value(), " --lost"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("store ", command.store.value(),
+                     " still has replicas: first run kvctl store drain ", command.store.value(),
+                     " --wait; if the store is lost, to discard its replicas: kvctl store remove ",
+                     command.store.value(), " --lost"));
   }
   Store store = *known;
   store.state = command.state;

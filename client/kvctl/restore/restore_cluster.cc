@@ -54,7 +54,8 @@ void CheckClusterRestore(const backup::Manifest& saved, bool other_cluster,
   if (!other_cluster) {
     throw Failure{absl::FailedPreconditionError(
         "--cluster is for a new cluster, and this one has made the backup; nothing was changed. "
-        "Restore its keys with --replace, and its users and settings with --only")};
+        "Restore its keys with --replace, which deletes all others, and its users and settings "
+        "with --only")};
   }
   const v1::ShowAccessResponse live = OrFail(backup::FetchAccess(stores));
   if (!saved.access().enabled() || live.enabled()) return;
@@ -147,8 +148,9 @@ void FinishClusterRestore(const Context& context, const backup::RestoreRecord& r
   auto done = AwaitStoreRestore(&stores, request, /*cancel=*/nullptr);
   if (ReasonOf(done.status()) == ErrorReason::kOutcomeUnknown) OrFail(done.status());
   if (!done.ok())
-    throw Failure{
-        WithSuffix(done.status(), "; the restore is incomplete: run it again with --replace")};
+    throw Failure{WithSuffix(done.status(),
+                             "; the restore is incomplete: run it again with --replace, which also "
+                             "reverts later writes to its range")};
   const backup::RestoreResult loaded = backup::ResultOf(*done);
   summary.versions += loaded.committed.rows + loaded.ended;
   summary.result.ended += loaded.ended;

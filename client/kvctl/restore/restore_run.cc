@@ -58,7 +58,8 @@ void WarnOfOmittedKeys(const std::vector<std::string>& keys) {
 
 void ReportInterruption(int signal_number) {
   constexpr std::string_view kMessage =
-      "\nkvctl: interrupted; the restore may be incomplete: run it again with --replace\n";
+      "\nkvctl: interrupted; the restore may be incomplete: run it again with --replace, which "
+      "also reverts later writes to its range\n";
   [[maybe_unused]] ssize_t written = write(STDERR_FILENO, kMessage.data(), kMessage.size());
   std::signal(signal_number, SIG_DFL);
   std::raise(signal_number);
@@ -176,7 +177,8 @@ backup::RestoreResult RestoreRun::WriteRange(backup::RestoreOptions options) {
   if (cancel && *cancel->flag()) {
     hold_.Release();
     cancel->ExitIfInterrupted(result.status(),
-                              "the restore may be incomplete: run it again with --replace");
+                              "the restore may be incomplete: run it again with --replace, which "
+                              "also reverts later writes to its range");
   }
   return OrFail(std::move(result));
 }

@@ -210,7 +210,9 @@ class Restoration {
   }
 
   static absl::Status Incomplete(const absl::Status& cause) {
-    return WithSuffix(cause, "; the restore is incomplete: run it again with --replace");
+    return WithSuffix(cause,
+                      "; the restore is incomplete: run it again with --replace, which also "
+                      "reverts later writes to its range");
   }
 
   absl::Status CheckRangeIsEmpty() {

@@ -131,7 +131,8 @@ absl::Status ScheduleRole::CheckIsRestored() {
           ? "restore --cluster is still running, so a backup would lack most of the data; wait "
             "until kvctl backup status shows its end"
           : "restore --cluster has not completed, so a backup could lack data; unless it is still "
-            "running, repeat it with --replace, or accept the current data with kvctl backup "
+            "running, repeat it with --replace, which deletes the keys written since, or accept "
+            "the current data with kvctl backup "
             "status --dismiss-restore");
 }
 
