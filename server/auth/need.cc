@@ -201,6 +201,9 @@ void AddFields(const Message& message, Need* need) {
   if constexpr (requires { request.own_keys(); }) {
     if (request.own_keys()) need->level = Level::kAdmin;
   }
+  if constexpr (std::is_same_v<std::decay_t<decltype(request)>, v1::ScanRequest>) {
+    if (request.discarded()) need->level = Level::kAdmin;
+  }
   if constexpr (requires { request.header(); }) need->forwarded = request.header().forwarded();
   if constexpr (requires { request.forwarded(); }) need->forwarded = request.forwarded();
   // A forwarded request may reach the stores' own keys.

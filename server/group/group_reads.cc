@@ -45,7 +45,8 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   callback = ComesHome<absl::StatusOr<ReadPoint>>(replica_.loop, std::move(callback));
   raft::ReadMode mode = spec.mode.value_or(replica_.options.read_mode);
   if (!replica_.serves()) return callback(replica_.NotLeader());
-  if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
+  if (!replica_.meta.standby.has_copy() && !spec.without_copy)
+    return callback(NoCopyError(replica_));
   if (spec.consistency == Consistency::kBoundedStale) {
     if (absl::Status lag = CheckStandbyLag(replica_, spec); !lag.ok()) return callback(lag);
     bool fresh = replica_.loop->Now() - replica_.host->core(replica_.group).fresh_as_of() <=
@@ -57,9 +58,10 @@ void GroupReads::Prepare(const ReadSpec& spec, ReadPointCallback callback) {
   if (spec.consistency == Consistency::kSnapshot && spec.timestamp) {
     return PrepareSnapshotRead(spec.timestamp, mode, spec.of_leader, std::move(callback));
   }
-  auto read = [this, callback = std::move(callback)](auto ticket) {
+  auto read = [this, without_copy = spec.without_copy,
+               callback = std::move(callback)](auto ticket) {
     if (!ticket.ok()) return callback(ticket.status());
-    if (!replica_.meta.standby.has_copy()) return callback(NoCopyError(replica_));
+    if (!replica_.meta.standby.has_copy() && !without_copy) return callback(NoCopyError(replica_));
     callback(PointFor(replica_.meta.ReadTime(), *ticket));
   };
   // If many entries are unapplied, forwarding the read is faster than waiting for them.
@@ -92,7 +94,7 @@ std::optional<ReadPoint> GroupReads::Renew(const ReadSpec& spec, const ReadPoint
   KVD_CHECK_LOOP(replica_.loop);
   KVD_CHECK(point.ticket.has_value());
   if (!replica_.EngineIsCurrent() || replica_.meta.applied.index < point.ticket->index ||
-      !replica_.meta.standby.has_copy())
+      (!replica_.meta.standby.has_copy() && !spec.without_copy))
     return std::nullopt;
   bool fixed = spec.consistency == Consistency::kSnapshot && spec.timestamp;
   if (!fixed) return PointFor(replica_.meta.ReadTime(), *point.ticket);

@@ -23,6 +23,8 @@ struct ReadSpec {
   bool on_follower = false;
   // Whether `staleness_max` bounds only the replica, and not the lag of a standby.
   bool any_lag = false;
+  // Whether a standby may serve a linearizable read before its first copy is complete.
+  bool without_copy = false;
 };
 
 // The timestamp of a read. Confirm it after reading and before responding.

@@ -29,7 +29,7 @@ HiddenPurge::Page HiddenPurge::FindPage(const storage::View& view, GroupId group
       page.next = it->key();
       break;
     }
-    if (storage::IsHidden(it->key(), hidden)) page.keys.emplace_back(it->key());
+    if (storage::IsHidden(*it, hidden)) page.keys.emplace_back(it->key());
   }
   page.status = it->status();
   return page;

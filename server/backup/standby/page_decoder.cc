@@ -7,6 +7,7 @@
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::backup {
 namespace {
@@ -44,6 +45,23 @@ absl::Status PageDecoder::Add(const internal::v1::VersionPage& page) {
   for (const v1::KeyRange& range : page.covered()) {
     absl::Status compared = DeleteOthers({range.start(), range.end()}, listed);
     if (!compared.ok()) return compared;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PageDecoder::Save(const internal::v1::VersionPage& page) {
+  auto take = [this](const shard::ShardRow& row) {
+    if (row.version.empty()) return true;
+    if (!IsIntactRow(row)) return false;
+    AddRow(
+        {row.key, at_, storage::EncodeSaved(row.timestamp, *storage::DecodeVersion(row.version))});
+    bytes_ += row.key.size() + row.version.size();
+    return true;
+  };
+  for (const std::string& frame : page.frames()) {
+    const std::optional<std::string> rows = DecodeFrame(frame, {});
+    if (!rows || !shard::ForEachRow(*rows, take))
+      return absl::InternalError("the versions to be saved are corrupt");
   }
   return absl::OkStatus();
 }

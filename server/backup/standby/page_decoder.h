@@ -21,6 +21,9 @@ class PageDecoder {
   // page is corrupt or contradicts the local keys; DATA_LOSS if those are corrupt.
   absl::Status Add(const internal::v1::VersionPage& page);
 
+  // Instead of Add: takes a snapshot page of the group's own keys, and saves its versions at `at`.
+  absl::Status Save(const internal::v1::VersionPage& page);
+
   // Each fits a log entry.
   std::vector<std::string> TakeChunks() { return std::move(chunks_); }
   // The parts of a snapshot that had too many deletes, and must be requested again.

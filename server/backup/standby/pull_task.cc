@@ -84,7 +84,7 @@ absl::StatusOr<bool> PullTask::Advance() {
   if (!outcome.ok()) return outcome.status();
   response_ = *std::move(outcome);
   remaining_ = RemainingSpansOf(response_);
-  if (request_.versions().snapshot()) {
+  if (request_.versions().snapshot() && !saves()) {
     if (absl::Status opened = OpenLocalView(**group); !opened.ok()) return opened;
   }
   // The digests of a keyspace's leases must include this page.
@@ -97,7 +97,7 @@ void PullTask::BeginFetch(const node::Spans& spans, const shard::DataGroup& grou
   // Most rounds have one small page, which finds a lost store sooner.
   const bool first = !advanced_ && response_.pages().empty();
   TaskRequest task;
-  internal::v1::VersionRequest* fetch = task.mutable_fetch();
+  internal::v1::VersionRequest* fetch = saves() ? task.mutable_scan() : task.mutable_fetch();
   *fetch = request_.versions();
   *fetch->mutable_spans() = spans;
   fetch->set_bytes_max(Budget<uint64_t>(first ? 2 << 20 : 4 << 20, 2 << 10));
@@ -107,13 +107,16 @@ void PullTask::BeginFetch(const node::Spans& spans, const shard::DataGroup& grou
   }
   lease_buckets_ = static_cast<size_t>(fetch->lease_digests_size());
   fetch_ = std::make_shared<Fetch>();
-  fetch_->call = node::CallBackupTask(
-      loop_, node::SenderTo(caller_, request_.primary(), std::chrono::seconds(first ? 6 : 20)),
-      std::move(task), [fetch = fetch_.get()](const node::BackupTaskOutcome& outcome) {
-        fetch->outcome = outcome;
-        if (outcome.ok() && outcome->pages().empty())
-          fetch->outcome = absl::InternalError("the primary has sent no page");
-      });
+  auto take = [fetch = fetch_.get()](const node::BackupTaskOutcome& outcome) {
+    fetch->outcome = outcome;
+    if (outcome.ok() && outcome->pages().empty())
+      fetch->outcome = absl::InternalError("the primary has sent no page");
+  };
+  const std::chrono::seconds timeout(first ? 6 : 20);
+  fetch_->call =
+      saves() ? node::CallBackupTask(loop_, caller_, group_, std::move(task), take)
+              : node::CallBackupTask(loop_, node::SenderTo(caller_, request_.primary(), timeout),
+                                     std::move(task), take);
 }
 
 absl::Status PullTask::OpenLocalView(const shard::DataGroup& group) {
@@ -131,9 +134,10 @@ absl::Status PullTask::OpenLocalView(const shard::DataGroup& group) {
 absl::StatusOr<uint64_t> PullTask::Step() {
   std::optional<storage::MvccReader> local;
   if (view_) local.emplace(view_->state.get(), group_);
-  PageDecoder decoder(local ? &*local : nullptr, Timestamp(request_.versions().timestamp()));
+  PageDecoder decoder(local ? &*local : nullptr, written_upto());
   absl::Status status;
-  for (const internal::v1::VersionPage& page : response_.pages()) status.Update(decoder.Add(page));
+  for (const internal::v1::VersionPage& page : response_.pages())
+    status.Update(saves() ? decoder.Save(page) : decoder.Add(page));
   if (view_) view_->state = nullptr;
   if (!status.ok()) return status;
   chunks_ = decoder.TakeChunks();
@@ -157,7 +161,7 @@ void PullTask::Submit(shard::DataGroup* group, shard::StandbyStep step) {
   step.keyspace = static_cast<shard::KeyspaceKind>(request_.keyspace());
   ++writes_->pending;
   group->Submit({.kind = shard::CommandKind::kStandby,
-                 .timestamp = Timestamp(request_.versions().timestamp() + 1),
+                 .timestamp = written_upto() + 1,
                  .standby = std::move(step)},
                 [writes = writes_](const auto& result) {
                   writes->status.Update(result.status());

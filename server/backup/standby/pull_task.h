@@ -1,6 +1,7 @@
 // Copies spans of a round into a group of the standby, on its leader. The next page is fetched
 // while the last one is written. The task ends after a bounded time, and returns the spans that
-// remain. Repeating it writes the same versions again.
+// remain. Repeating it writes the same versions again. Before a discard, it saves the group's own
+// keys in the same way.
 #pragma once
 
 #include <memory>
@@ -42,6 +43,11 @@ class PullTask : public Task {
   absl::Status OpenLocalView(const shard::DataGroup& group);
   void Submit(shard::DataGroup* group, shard::StandbyStep step);
   bool IsOutOfTime() const;
+  bool saves() const { return request_.saved_at() != 0; }
+  // No version that it writes has a higher timestamp.
+  Timestamp written_upto() const {
+    return Timestamp(saves() ? request_.saved_at() : request_.versions().timestamp());
+  }
 
   Loop* const loop_;
   node::GroupCaller* const caller_;

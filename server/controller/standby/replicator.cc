@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "proto/types/timestamp_text.h"
 #include "server/controller/standby/inherited_changes.h"
+#include "server/controller/standby/role_assigner.h"
 #include "server/controller/standby/standby_rules.h"
 
 namespace kvd::node {
@@ -130,7 +131,14 @@ void Replicator::UpdatePrimaryClock() {
 void Replicator::RunRound() {
   const MonotonicTime now = context_.loop->Now();
   if (!runner_) {
-    runner_.emplace(&context_, std::bind_front(&Replicator::Primary, this),
+    auto pull_for = [this, after = context_.record().role().replicated()](GroupId group) {
+      internal::v1::PullVersions pull;
+      pull.set_keyspace(KeyspaceOfGroup(*context_.cluster, group));
+      *pull.mutable_primary() = Primary();
+      pull.mutable_versions()->set_after(after);
+      return pull;
+    };
+    runner_.emplace(&context_, context_.record().round(), pull_for,
                     [this](const absl::Status& status) {
                       history_lost_ = history_lost_ || absl::IsOutOfRange(status);
                       on_progress_();

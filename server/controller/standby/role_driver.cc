@@ -49,6 +49,7 @@ void RoleDriver::Tick() {
   assigner_.Tick();
   followers_.Tick();
   takeovers_.Tick();
+  saver_.Tick();
   const GroupRole role = context_.record().role();
   const bool assigned = assigner_.AllAssigned();
   const bool stopped = role.mode() == GroupRole::STANDBY && hooks_.stop_writers();
@@ -156,14 +157,20 @@ bool RoleDriver::AdvanceIntent() {
   if (!record.has_intent() || record.role().mode() != GroupRole::STANDBY ||
       HidesVersions(record.role()) || !assigner_.AllAssigned())
     return false;
+  std::optional<KeySaver::Saved> saved = KeySaver::Saved();
+  if (record.intent().discard())
+    saved = saver_.Save(ReachableTimestamp(record, context_.facts(), record.intent().common()));
+  if (!saved) return false;
   // `empty` is the outcome of the check, for this intent and this replicated time.
-  auto decide = [intent = record.intent().SerializeAsString(),
+  auto decide = [saved = *saved, intent = record.intent().SerializeAsString(),
                  replicated = record.role().replicated()](
                     const absl::Status& empty, const ClusterFacts& facts, StandbyRecord* changed) {
     if (changed->intent().SerializeAsString() != intent ||
         changed->role().replicated() != replicated)
       return;
     const uint64_t kept = ReachableTimestamp(*changed, facts, changed->intent().common());
+    if (saved.timestamp() != 0 && saved.kept() != kept) return;
+    if (saved.bytes() != 0) *changed->add_saved() = saved;
     if (changed->intent().discard() || !DiscardsWrites(*changed, kept) || (kept == 0 && empty.ok()))
       return BeginFollowing(facts, changed);
     GiveUpIntent(facts, std::string(DiscardError(kept).message()), changed);
@@ -200,8 +207,8 @@ bool RoleDriver::FinishPromotion() {
 
 v1::StandbyStatus RoleDriver::Describe() const {
   StandbyProblem problem;
-  for (const StandbyProblem& one :
-       {assigner_.problem(), inheritor_.problem(), replicator_.problem(), problem_}) {
+  for (const StandbyProblem& one : {assigner_.problem(), inheritor_.problem(),
+                                    replicator_.problem(), saver_.problem(), problem_}) {
     if (problem.error.ok()) problem = one;
   }
   v1::StandbyStatus status =
@@ -217,6 +224,7 @@ v1::StandbyStatus RoleDriver::Describe() const {
   }
   followers_.Describe(&status);
   takeovers_.Describe(&status);
+  status.set_saving(saver_.saving());
   return status;
 }
 

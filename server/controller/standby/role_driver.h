@@ -5,6 +5,7 @@
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/controller/standby/followers.h"
 #include "server/controller/standby/inheritor.h"
+#include "server/controller/standby/key_saver.h"
 #include "server/controller/standby/replicator.h"
 #include "server/controller/standby/role_assigner.h"
 #include "server/controller/standby/takeovers.h"
@@ -62,6 +63,7 @@ class RoleDriver {
   Takeovers takeovers_{&context_, &assigner_};
   Inheritor inheritor_{&context_, hooks_.schedules, Waker()};
   Replicator replicator_{&context_, Waker()};
+  KeySaver saver_{&context_, Waker()};
   // The epoch in which all groups hid versions, and the controller's time then.
   uint64_t hidden_epoch_ = 0;
   Timestamp hidden_at_;

@@ -2,15 +2,16 @@
 
 #include <algorithm>
 
-#include "server/controller/standby/role_assigner.h"
 #include "server/controller/standby/standby_rules.h"
 
 namespace kvd::node {
 
-RoundRunner::RoundRunner(const StandbyContext* context,
-                         std::function<internal::v1::PrimaryAddress()> primary,
-                         std::function<void(const absl::Status&)> on_progress)
-    : context_(*context), primary_(std::move(primary)), on_progress_(std::move(on_progress)) {}
+RoundRunner::RoundRunner(const StandbyContext* context, internal::v1::StandbyRound round,
+                         PullFor pull_for, std::function<void(const absl::Status&)> on_progress)
+    : context_(*context),
+      pull_for_(std::move(pull_for)),
+      on_progress_(std::move(on_progress)),
+      round_(std::move(round)) {}
 
 bool RoundRunner::Runs(const StandbyRecord& record) const {
   return record.has_round() && record.role().epoch() == role_.epoch() &&
@@ -53,11 +54,9 @@ void RoundRunner::Start(GroupId group, const Spans& spans, size_t slots) {
     auto pull = tasks_.insert(tasks_.end(), {group, {}, nullptr});
     pull->spans = Normalized({spans.begin() + std::exchange(next, end), spans.begin() + end});
     internal::v1::BackupTask task;
+    *task.mutable_pull() = pull_for_(group);
     *task.mutable_pull()->mutable_role() = role_;
-    task.mutable_pull()->set_keyspace(KeyspaceOfGroup(*context_.cluster, group));
-    *task.mutable_pull()->mutable_primary() = primary_();
     internal::v1::VersionRequest* versions = task.mutable_pull()->mutable_versions();
-    versions->set_after(role_.replicated());
     versions->set_timestamp(round_.timestamp());
     versions->set_snapshot(round_.snapshot());
     *versions->mutable_spans() = pull->spans;

@@ -13,9 +13,11 @@ namespace kvd::node {
 
 class RoundRunner {
  public:
-  // Runs the logged round. `primary` returns the addresses for the next task. `on_progress` is
+  using PullFor = std::function<internal::v1::PullVersions(GroupId)>;
+
+  // `pull_for` returns the source of a group's next task, and `versions.after`. `on_progress` is
   // called when a task has ended, and may destroy the runner.
-  RoundRunner(const StandbyContext* context, std::function<internal::v1::PrimaryAddress()> primary,
+  RoundRunner(const StandbyContext* context, internal::v1::StandbyRound round, PullFor pull_for,
               std::function<void(const absl::Status&)> on_progress);
 
   // Starts the tasks that are due. Requires: all groups have the round's epoch.
@@ -46,10 +48,10 @@ class RoundRunner {
   void OnOutcome(std::list<Pull>::iterator task, const BackupTaskOutcome& outcome);
 
   const StandbyContext& context_;
-  const std::function<internal::v1::PrimaryAddress()> primary_;
+  const PullFor pull_for_;
   const std::function<void(const absl::Status&)> on_progress_;
   const GroupRole role_ = context_.record().role();
-  const internal::v1::StandbyRound round_ = context_.record().round();
+  const internal::v1::StandbyRound round_;
   const MonotonicTime began_ = context_.loop->Now();
   Spans waiting_ = round_.remaining();  // in any order
   uint64_t bytes_ = round_.bytes();

@@ -11,6 +11,7 @@
 #include "server/cluster/standby/group_role.h"
 #include "server/cluster/standby/primary_call.h"
 #include "server/cluster/standby/role_message.h"
+#include "server/controller/standby/key_saver.h"
 #include "server/controller/standby/standby_rules.h"
 #include "server/controller/standby/standby_status.h"
 
@@ -258,6 +259,7 @@ void StandbyRole::DescribePlan(const v1::ChangeStandbyRequest::Follow& request,
     *response.mutable_status() = Describe();
     v1::StandbyStatus::Plan* told = response.mutable_status()->mutable_plan();
     told->set_discards(plan->discards);
+    told->set_recoverable_s(SavingSeconds(context_));
     told->set_kept(plan->intent.common());
     told->set_refusal(std::string(plan->refusal.message()));
     done(WrapStandby(response));

@@ -135,7 +135,9 @@ void BeginFollowing(const ClusterFacts& facts, StandbyRecord* record) {
   NextEpoch(facts, record);
   role.set_follows(true);
   if (kept < record->written_upto()) {
-    role.set_hidden_after(kept);
+    // An interval without a beginning is deleted as one range, which would include saved keys.
+    role.set_hidden_after(kept == 0 && !record->saved().empty() ? shard::kNothingReplicated.value()
+                                                                : kept);
     role.set_hidden_upto(record->written_upto());
   }
   if (DiscardsWrites(*record, kept)) {
@@ -277,6 +279,8 @@ Timestamp StandbyPin(const StandbyRecord& record) {
   for (const internal::v1::StandbyFollower& follower : record.followers()) {
     if (follower.pin() != 0) pin = std::min(pin, follower.pin());
   }
+  for (const v1::StandbyStatus::Discarded& saved : record.saved())
+    pin = std::min(pin, saved.timestamp() - 1);
   return Timestamp(pin);
 }
 

@@ -41,6 +41,7 @@ v1::StandbyStatus StatusOfRole(const StandbyRecord& record, const InheritedRecor
     if (record.has_source()) status.set_lag_ms(MillisOf(now) - MillisOf(std::min(now, replicated)));
   }
   *status.mutable_role() = RoleMessageOf(record);
+  *status.mutable_discarded() = record.saved();
   status.set_has_only_copy(record.has_only_copy());
   status.set_common(record.common());
   status.set_error(record.stopped());
@@ -59,7 +60,7 @@ absl::Status DiscardError(uint64_t kept) {
                 : absl::StrCat("the primary does not have this cluster's writes after ",
                                TimeText(Timestamp(kept)), " (version ", kept, ")"),
       "; nothing was changed. To delete ", kept == 0 ? "all keys of this cluster" : "those writes",
-      " permanently, add --discard"));
+      ", add --discard"));
 }
 
 absl::Status OlderPrimaryError(std::string_view cause, uint64_t cluster_id) {
@@ -67,7 +68,7 @@ absl::Status OlderPrimaryError(std::string_view cause, uint64_t cluster_id) {
       std::string(cause),
       ", and following it would delete data that only this cluster has; nothing was changed. The "
       "addresses may be exchanged: --connect names the standby, and the argument of follow names "
-      "the primary. To delete this cluster's data permanently, add --discard --discard-cluster ",
+      "the primary. To delete this cluster's data, add --discard --discard-cluster ",
       cluster_id));
 }
 

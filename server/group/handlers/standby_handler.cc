@@ -9,6 +9,7 @@
 #include "server/group/etcd/lifecycle.h"
 #include "server/group/etcd/stamp.h"
 #include "server/group/replica/copied_rows.h"
+#include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::shard {
 
@@ -108,7 +109,7 @@ void StandbyHandler::UpdateKeyspace(const ClusterRole& before, const EntryContex
 absl::Status StandbyHandler::CheckData(const StandbyStep& step, Timestamp now) const {
   const GroupMeta& meta = replica_.meta;
   const ClusterRole& role = meta.standby.role;
-  if (!role.follows || !meta.hidden.empty() || step.role.epoch != role.epoch ||
+  if (!meta.standby.is_standby() || !meta.hidden.empty() || step.role.epoch != role.epoch ||
       step.role.replicated < meta.ReadTime())
     return absl::AbortedError("the round of replication has ended");
   if (step.keyspace == KeyspaceKind::kNamed && (!meta.etcd.spec.named() || meta.etcd.spec.deleted))
@@ -117,7 +118,8 @@ absl::Status StandbyHandler::CheckData(const StandbyStep& step, Timestamp now) c
   const bool fit = ForEachRow(step.rows, [&](const ShardRow& row) {
     if (meta.shards.Serving(row.key) != nullptr)
       return row.timestamp > role.replicated && row.timestamp < now &&
-             storage::DecodeVersion(row.version).has_value();
+             (role.follows ? storage::DecodeVersion(row.version).has_value()
+                           : storage::IsSaved(row.version));
     status = absl::UnavailableError(
         absl::StrCat("key ", Printable(row.key), " has left group ", replica_.group.value()));
     return false;
@@ -127,7 +129,7 @@ absl::Status StandbyHandler::CheckData(const StandbyStep& step, Timestamp now) c
 
 void StandbyHandler::WriteData(const Command& command, const EntryContext& entry) {
   GroupMeta& meta = replica_.meta;
-  KVD_CHECK(meta.standby.role.follows && meta.hidden.empty());
+  KVD_CHECK(meta.standby.is_standby() && meta.hidden.empty());
   int64_t revision = meta.standby.pending_revision;
   ForEachRow(command.standby->rows, [&](const ShardRow& row) {
     // A read at the replicated time must never change.

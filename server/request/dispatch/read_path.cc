@@ -90,6 +90,8 @@ bool ReadPath::FollowerMayServe(const Request& request, const Route& route) cons
 void ReadPath::ExecuteRead(const RequestPtr& request, const Route& route, bool read_index) {
   auto spec = ToReadSpec(ReadOptionsOf(request->item));
   if (!spec.ok()) return routing_.Refuse(request, route, spec.status());
+  // Discarded keys are independent of the replicated time and of the floor.
+  if (request->item.scan().discarded()) *spec = {.without_copy = true};
   if (read_index) spec->mode = raft::ReadMode::kReadIndex;
   if (request->item.etcd_read().any_staleness()) spec->staleness_max = Duration::max();
   spec->any_lag = request->item.has_etcd_read();

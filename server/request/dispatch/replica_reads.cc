@@ -135,6 +135,7 @@ absl::StatusOr<KeyRange> FillScan(const v1::ScanRequest& request, const Route& r
   if (served.Empty() || request.probe()) return served;
   ScanSource source{route.here->reader(), at, route.here->empty_ranges(),
                     at >= route.here->meta().clock, &route.here->meta().etcd};
+  if (request.discarded()) source.empty = nullptr;
   absl::Status filled = FillPage(request, served, source, response);
   if (!filled.ok()) return filled;
   if (!few || HasEnough(request, *response)) return served;
@@ -144,6 +145,15 @@ absl::StatusOr<KeyRange> FillScan(const v1::ScanRequest& request, const Route& r
   filled = FillPage(request, all, source, response);
   if (!filled.ok()) return filled;
   return all;
+}
+
+absl::Status CheckDiscardedScan(const v1::ScanRequest& request, const shard::GroupMeta& meta) {
+  if (!request.discarded()) return absl::OkStatus();
+  if (request.reverse() || request.read().timestamp() == 0)
+    return absl::InvalidArgumentError("discarded: needs read.timestamp, and excludes reverse");
+  if (Timestamp(request.read().timestamp()) > meta.safe_point) return absl::OkStatus();
+  return absl::OutOfRangeError(
+      "the discarded keys are no longer kept: their undo window has ended");
 }
 
 // Reads one page from the first unbroken part of the range that this group serves.
@@ -157,8 +167,10 @@ absl::Status ReadScan(const RequestItem& item, const Route& route, Timestamp at,
   if (Served(shards, request, 1).Empty()) return Elsewhere(first);
   if (shard != nullptr && !Attempt::IsAgain() && !request.header().unsampled())
     route.here->NoteRead(*shard, std::max(first, shard->range.start));
+  if (request.discarded()) at = Timestamp(request.read().timestamp());
+  if (absl::Status kept = CheckDiscardedScan(request, route.here->meta()); !kept.ok()) return kept;
   // Between pages the history may have been given up.
-  if (at < route.here->meta().floor) {
+  if (at < route.here->meta().floor && !request.discarded()) {
     return HistoryDiscardedError(at, route.here->meta().floor,
                                  "the history was discarded during the scan");
   }

@@ -96,6 +96,7 @@ class PageFiller {
     options.range = std::move(part);
     options.at = source_.at;
     options.reverse = request_.reverse();
+    options.saved = request_.discarded();
     options.examined_unit_bytes = kExaminedUnitBytes;
     auto take = [this](const std::string& key, Timestamp timestamp, const storage::Version& v) {
       return Take(key, timestamp, v);

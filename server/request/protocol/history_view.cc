@@ -85,7 +85,7 @@ absl::Status HistoryView::CheckRequest(const RequestItem& item) const {
     if (since) status.Update(CheckTimestamp({condition.key(), condition.unchanged().end()}, since));
   }
   Timestamp at(ReadOptionsOf(item).timestamp());
-  if (!at || !IsDoubtful(at)) return status;
+  if (!at || !IsDoubtful(at) || item.scan().discarded()) return status;
   auto check_key = [&](const std::string& key) {
     status.Update(CheckTimestamp({key, key + '\0'}, at));
   };

@@ -1,6 +1,7 @@
 #include "server/storage/layers/hiding_iterator.h"
 
 #include "server/storage/mvcc/mvcc_key.h"
+#include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::storage {
 namespace {
@@ -33,7 +34,7 @@ class HidingIterator final : public Iterator {
 
  private:
   void SkipHidden(void (Iterator::*step)()) {
-    while (base_->Valid() && IsHidden(base_->key(), hidden_)) (*base_.*step)();
+    while (base_->Valid() && IsHidden(*base_, hidden_)) (*base_.*step)();
   }
 
   const std::unique_ptr<Iterator> base_;
@@ -44,6 +45,10 @@ class HidingIterator final : public Iterator {
 
 bool IsHidden(std::string_view engine_key, const TimeInterval& hidden) {
   return !hidden.empty() && IsVersionKey(engine_key) && hidden.Contains(TimestampOf(engine_key));
+}
+
+bool IsHidden(const Iterator& at, const TimeInterval& hidden) {
+  return IsHidden(at.key(), hidden) && !IsSaved(at.value());
 }
 
 std::unique_ptr<Iterator> NewHidingIterator(std::unique_ptr<Iterator> base,

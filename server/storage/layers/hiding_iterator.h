@@ -1,4 +1,4 @@
-// An iterator that omits all versions of an interval of time.
+// An iterator that omits the versions of an interval of time, except the saved ones.
 #pragma once
 
 #include <memory>
@@ -9,6 +9,7 @@
 namespace kvd::storage {
 
 bool IsHidden(std::string_view engine_key, const TimeInterval& hidden);
+bool IsHidden(const Iterator& at, const TimeInterval& hidden);
 std::unique_ptr<Iterator> NewHidingIterator(std::unique_ptr<Iterator> base,
                                             const TimeInterval& hidden);
 

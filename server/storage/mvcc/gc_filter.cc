@@ -19,13 +19,13 @@ bool GcFilter::Drops(std::string_view engine_key, std::string_view value) {
   }
   if (TimestampOf(engine_key) > group_safe_point_) return false;
   if (newest_seen_) return true;
-  for (const TimeInterval& interval : group_discarded_) {
-    if (interval.Contains(TimestampOf(engine_key))) return false;
-  }
   auto version = DecodeVersion(value);
   if (!version) return false;  // damage is for the reader to report
   // Tokens below the safe point are refused: nobody can ask for this outcome.
   if (version->kind == VersionKind::kOutcome) return true;
+  for (const TimeInterval& interval : group_discarded_) {
+    if (interval.Contains(TimestampOf(engine_key))) return false;
+  }
   newest_seen_ = true;
   return sees_all_levels_ && TimestampOf(engine_key) <= group_pin_ &&
          IsDead(*version, group_safe_point_);

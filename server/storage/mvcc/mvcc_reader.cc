@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "server/storage/engine/overwrite.h"
 #include "server/storage/mvcc/gc_filter.h"
+#include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::storage {
 namespace {
@@ -140,7 +141,7 @@ absl::StatusOr<std::optional<StoredVersion>> MvccReader::At(std::string_view use
 absl::StatusOr<std::optional<std::string>> MvccReader::Scan(const ScanOptions& options,
                                                             const Row& row) const {
   if (options.range.Empty()) return std::nullopt;
-  if (!overlay_.empty()) return ScanPieces(options, row);
+  if (!overlay_.empty() && !options.saved) return ScanPieces(options, row);
   uint64_t examined = 0;
   return ScanVersions(options, row, &examined);
 }
@@ -158,7 +159,7 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
   iterate.fill_cache = options.fill_cache;
   iterate.bulk = options.bulk;
   // The hint changes the number of dead keys that the scan sees.
-  if (options.dead_max == 0) iterate.live_at = options.at;
+  if (options.dead_max == 0 && !options.saved) iterate.live_at = options.at;
   auto it = view_->NewIterator(iterate);
   std::string user_key;
   std::string done_prefix;   // of the key that is decided already
@@ -199,7 +200,14 @@ MvccReader::Scanned MvccReader::ScanForward(const ScanOptions& options, const Ro
     }
     auto version = DecodeVersion(it->value());
     if (!version || !AssignUserKey(key, &user_key)) return Malformed(key);
-    if (version->kind != VersionKind::kOutcome) {
+    if (options.saved) {
+      Overwrite(prefix, &done_prefix);
+      if (timestamp == options.at && IsSaved(*version)) {
+        const auto [written, original] = OriginalOf(*version);
+        if (absl::Status sum = CheckSum(user_key, original); !sum.ok()) return sum;
+        if (!row(user_key, written, original)) return std::nullopt;
+      }
+    } else if (version->kind != VersionKind::kOutcome) {
       Overwrite(prefix, &done_prefix);
       if (version->IsLiveAt(options.at)) {
         absl::Status sum = CheckSum(user_key, *version);

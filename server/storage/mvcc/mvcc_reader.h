@@ -47,6 +47,8 @@ struct ScanOptions {
   Timestamp safe_point;
   // Towards `examined_max`, a version counts once more for every so many of its bytes; 0: once.
   uint64_t examined_unit_bytes = 0;
+  // Reads only the versions that were saved at `at` (saved_version.h). Forward only.
+  bool saved = false;
 };
 
 // Whether a stored version, or a staged row, is well-formed and its value matches its checksum;
