@@ -36,11 +36,12 @@
 namespace kvd {
 
 struct ClientOptions {
-  // host:port of at least one store; the others are found.
+  // host:port of at least one store; the others are found. With the stores of a primary and of its
+  // standby, the client uses the primary, and follows a promotion.
   std::vector<std::string> addresses = {"127.0.0.1:7480"};
   // For calls that name none. milliseconds::max(): no limit.
   std::chrono::milliseconds deadline = std::chrono::seconds(10);
-  // Refuse any other cluster; 0: whichever answers.
+  // Refuse any other cluster; 0: the primary among the addresses.
   uint64_t cluster_id = 0;
 };
 

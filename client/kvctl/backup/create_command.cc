@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/backup/backup_target.h"
+#include "client/kvctl/common/discarded_keys.h"
 #include "client/kvctl/common/incomplete_tables.h"
 #include "client/kvctl/common/probe.h"
 #include "client/kvctl/transfer/transfer_progress.h"
@@ -41,7 +42,7 @@ absl::StatusOr<BackupLinks> CreateInDirectory(const Context& context, client::An
   }
   options.note = PrintBackupNote;
   options.connect = [&context, security = context.security()](std::vector<std::string> addresses) {
-    addresses.insert(addresses.end(), context.addresses.begin(), context.addresses.end());
+    addresses.insert(addresses.end(), context.answering().begin(), context.answering().end());
     return client::AnyStore(addresses, context.timeout(), security);
   };
   return backup::Create(stores, options);
@@ -126,6 +127,17 @@ void WarnOfPlainText(const BackupTarget& target, client::AnyStore* stores) {
       target.remote() ? "kvd --backup-key-file" : "--key-file"));
 }
 
+// A restore with --replace from a backup of only some keys would delete all others.
+void CheckDiscarded(Context& context, const BackupTarget& target, uint64_t timestamp) {
+  if (target.remote())
+    throw Failure{absl::InvalidArgumentError("--discarded needs a directory on this machine")};
+  if (OpenDiscarded(context, timestamp).kept() == 0) return;
+  throw Failure{absl::FailedPreconditionError(
+      absl::StrCat("only the latest writes were discarded, which are no complete backup: run kvctl "
+                   "export --discarded ",
+                   timestamp, " FILE"))};
+}
+
 void RunBackupCreate(Context& context, const TargetWords& words, backup::CreateOptions options) {
   const BackupTarget target(context, words);
   options.directory = target.name();
@@ -133,6 +145,7 @@ void RunBackupCreate(Context& context, const TargetWords& words, backup::CreateO
   if (options.every_s != 0)
     options.keep_history_s =
         std::max(options.keep_history_s, options.every_s + backup::kPinSeconds);
+  if (options.discarded_at != 0) CheckDiscarded(context, target, options.discarded_at);
   client::AnyStore stores = context.stores();
   auto began = std::chrono::steady_clock::now();
   absl::Status first = CreateBackup(context, target, &stores, options);
@@ -172,9 +185,15 @@ void AddBackupCreateCommand(CLI::App* group, Context& context) {
         {.max = absl::Hours(24), .default_unit = absl::Seconds(1), .whole_seconds = true}));
     options->every_s = static_cast<uint64_t>(absl::ToInt64Seconds(every));
   };
-  command->add_option_function<std::string>(
+  CLI::Option* every = command->add_option_function<std::string>(
       "--every,--every-s", set_every,
       "Run until interrupted, with a backup at this interval, from 1s to 1d");
+  command
+      ->add_option(
+          "--discarded", options->discarded_at,
+          "Back up the keys that standby follow has discarded, by their version in standby status")
+      ->check(CLI::PositiveNumber)
+      ->excludes(every);
   command->callback([&context, words, options] { RunBackupCreate(context, *words, *options); });
 }
 

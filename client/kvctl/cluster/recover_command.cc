@@ -18,7 +18,7 @@ constexpr auto kRecoverPoll = std::chrono::milliseconds(100);
 // Groups of which no replica may be left are known to the controller alone. None if it is not
 // there.
 v1::ListGroupsResponse KnownGroups(const Context& context) {
-  client::ControllerClient controller(context.addresses, std::chrono::milliseconds(500),
+  client::ControllerClient controller(context.answering(), std::chrono::milliseconds(500),
                                       context.security());
   return controller.Call(&ControllerStub::ListGroups, v1::ListGroupsRequest())
       .value_or(v1::ListGroupsResponse());
@@ -190,7 +190,7 @@ void RunRecover(Context& context, const Wanted& wanted) {
     if (loses_leases)
       std::cerr
           << "kvctl: this group held the leases, so leased keys and locks in other groups may "
-             "never expire. When all groups serve again, run: kvctl lease sweep\n";
+             "never expire. To delete them when all groups serve again, run: kvctl lease sweep\n";
     return;
   }
   bool refused = choice.group != 0 && plan.Find(choice.group) == nullptr;
@@ -229,7 +229,10 @@ void AddRecoverCommand(CLI::App& app, Context& context, int*) {
       ->add_flag("--yes", wanted->yes,
                  "Perform the recovery, accepting the data loss that the plan shows")
       ->excludes(plan);
-  command->callback([&context, wanted] { RunRecover(context, *wanted); });
+  command->callback([&context, wanted] {
+    context.RequireOneCluster();
+    RunRecover(context, *wanted);
+  });
 }
 
 }  // namespace kvd::kvctl

@@ -59,15 +59,11 @@ class Questions {
     ++open_;
   }
 
-  // The next one that is answered, or has failed; null if there is none left, or none until then.
-  Question* Next(Time until = Time::max()) {
+  // The next one that is answered, or has failed; null if there is none left.
+  Question* Next() {
     void* tag = nullptr;
     bool ok = false;
-    if (open_ == 0) return nullptr;
-    bool bounded = until != Time::max();
-    bool got = bounded ? queue_.AsyncNext(&tag, &ok, until) == grpc::CompletionQueue::GOT_EVENT
-                       : queue_.Next(&tag, &ok);
-    if (!got) return nullptr;
+    if (open_ == 0 || !queue_.Next(&tag, &ok)) return nullptr;
     --open_;
     return static_cast<Question*>(tag);
   }
@@ -81,28 +77,6 @@ class Questions {
 };
 
 }  // namespace
-
-std::vector<std::string> AnsweringFirst(std::vector<std::string> addresses,
-                                        std::chrono::milliseconds patience,
-                                        const Security& security) {
-  // A store that is well answers within that, wherever it is.
-  constexpr std::chrono::milliseconds kQuick(200);
-  if (addresses.size() < 2) return addresses;
-  Questions<v1::MembersRequest, v1::MembersResponse> questions(patience, security);
-  for (const std::string& address : addresses)
-    questions.Ask(address, &v1::Cluster::Stub::AsyncMembers);
-  Time quick = std::chrono::steady_clock::now() + kQuick;
-  size_t best = addresses.size();
-  while (best != 0) {
-    auto* question = questions.Next(best == addresses.size() ? Time::max() : quick);
-    if (question == nullptr) break;
-    if (question->status.ok()) best = std::min(best, question->number);
-  }
-  if (best == addresses.size()) return addresses;
-  auto first = addresses.begin() + static_cast<std::ptrdiff_t>(best);
-  std::rotate(addresses.begin(), first, first + 1);
-  return addresses;
-}
 
 StoreAnswers AskStatus(const Context& context, const v1::MembersResponse& members) {
   constexpr std::chrono::milliseconds kPatienceMax(2'000);

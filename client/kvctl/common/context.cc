@@ -6,9 +6,10 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/kvctl/common/ask_stores.h"
 #include "client/kvctl/common/password.h"
 #include "client/kvctl/text/words.h"
+#include "client/lib/connection/cluster_survey.h"
+#include "client/lib/kv/client_impl.h"
 #include "client/lib/kv/security.h"
 #include "proto/foundation/encoding/hex.h"
 
@@ -32,19 +33,34 @@ absl::StatusOr<Client*> Context::client() {
     ClientOptions options;
     options.addresses = addresses;
     options.deadline = timeout();
-    auto connected = Client::ConnectAs(credentials(), options);
-    if (!connected.ok()) return connected.status();
-    client_ = *std::move(connected);
+    if (auto valid = client::PrepareToConnect(credentials(), addresses); !valid.ok())
+      return valid.status();
+    client_ = std::make_unique<client::ClientImpl>(options, security(), choice());
   }
   return client_.get();
 }
 
+const client::SharedChoice& Context::choice() const {
+  if (choice_ == nullptr) choice_ = client::NewChoice(addresses, /*cluster_id=*/0, security());
+  return choice_;
+}
+
 const std::vector<std::string>& Context::answering() const {
-  constexpr std::chrono::milliseconds kPatienceMax(1'000);
-  if (answering_.empty()) {
-    answering_ = AnsweringFirst(addresses, std::min(kPatienceMax, timeout()), security());
-  }
-  return answering_;
+  if (!answering_.empty()) return answering_;
+  if (choice() == nullptr) return answering_ = addresses;
+  const client::Binding binding = client::SurveyNow(
+      choice(), security(), std::chrono::steady_clock::now() + client::AtMostTimeMax(timeout()));
+  if (!binding.chosen && absl::IsFailedPrecondition(binding.obstacle))
+    throw Failure{absl::UnavailableError(binding.obstacle.message())};
+  return answering_ = binding.addresses;
+}
+
+void Context::RequireOneCluster() const {
+  (void)answering();
+  if (choice() == nullptr || !choice()->binding().several) return;
+  throw Failure{absl::InvalidArgumentError(absl::StrCat(
+      "--connect: ", absl::StrJoin(addresses, ","),
+      " are the addresses of several clusters; this command needs those of one cluster only"))};
 }
 
 absl::StatusOr<std::string> Context::Bytes(const std::string& argument) const {

@@ -50,8 +50,12 @@ struct Context {
   const Credentials& credentials() const;
   // Whether a command has tried to connect.
   bool has_connected() const { return credentials_.has_value(); }
-  // The addresses, with one that answers to the front. Asked once a command.
+  // The addresses of the cluster that the command uses, beginning with one that responds. They
+  // are chosen once for each command. Throws a Failure if only the wrong cluster responds.
   const std::vector<std::string>& answering() const;
+  // For commands whose cluster the operator must name: throws a Failure if the addresses belong to
+  // several clusters.
+  void RequireOneCluster() const;
   // A command-line argument as bytes.
   absl::StatusOr<std::string> Bytes(const std::string& argument) const;
   // A command for the same cluster, as it is typed where this one was typed.
@@ -63,6 +67,10 @@ struct Context {
   void Forget() { answering_.clear(); }
 
  private:
+  // Null for a single address.
+  const client::SharedChoice& choice() const;
+
+  mutable client::SharedChoice choice_;
   mutable std::optional<Credentials> credentials_;
   mutable std::optional<Security> security_;
   std::unique_ptr<Client> client_;

@@ -85,7 +85,7 @@ class Progress {
 void LookForSlowCode(const Context& context, uint64_t job, const std::future<void>& over,
                      const std::function<void(const std::string&)>& tell) {
   using std::chrono::milliseconds;
-  client::JobsClient client(context.addresses, milliseconds(1000), /*cluster=*/0,
+  client::JobsClient client(context.answering(), milliseconds(1000), /*cluster=*/0,
                             context.security());
   v1::FetchLogRequest request;
   request.set_job_id(job);

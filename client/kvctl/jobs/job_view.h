@@ -9,7 +9,7 @@
 namespace kvd::kvctl {
 
 inline client::JobsClient JobsOf(const Context& context) {
-  return {context.addresses, context.timeout(), /*cluster=*/0, context.security()};
+  return {context.answering(), context.timeout(), /*cluster=*/0, context.security()};
 }
 
 // Returns the job's id. If the outcome is unknown, the error says how to check it.

@@ -15,6 +15,7 @@
 #include "client/kvctl/standby/standby_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/message_json.h"
+#include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/standby.grpc.pb.h"
 #include "proto/foundation/units/duration.h"
 #include "proto/types/timestamp_text.h"
@@ -90,11 +91,15 @@ void ShowFollowPlan(Context& context, const v1::ChangeStandbyRequest::Follow& fo
   const RoleStatus::Plan plan = client.Change(request).plan();
   absl::StatusOr<DiscardedData> data = DiscardedData{.kept = plan.kept()};
   if (plan.discards()) data = CountDiscarded(context, plan.kept());
-  const std::string counted =
+  std::string counted =
       data.ok() ? data->Text()
                 : absl::StrCat("data that cannot be counted: ", data.status().message());
+  absl::StrAppend(&counted, plan.recoverable_s() == 0
+                                ? ", permanently"
+                                : absl::StrCat(", recoverable for ", plan.recoverable_s(), " s"));
   if (dry_run && context.json()) {
     std::cout << "{\"discards\": " << OrFail(data).Json()
+              << ", \"recoverable_s\": " << plan.recoverable_s()
               << ", \"refusal\": " << JsonText(plan.refusal()) << "}\n";
   } else if (dry_run) {
     std::cout << "would discard " << (plan.discards() ? counted : "nothing") << "\n";
@@ -143,6 +148,7 @@ void AddFollowCommand(CLI::App* group, Context& context) {
     request.mutable_follow()->set_discard(options->discard);
     request.mutable_follow()->set_discard_cluster_id(options->discard_cluster);
     request.mutable_follow()->set_history_percent(HistoryPercentOf(options->history_max));
+    context.RequireOneCluster();
     ShowFollowPlan(context, request.follow(), options->dry_run);
     if (options->dry_run) return;
     RoleClient client(context);
@@ -152,6 +158,10 @@ void AddFollowCommand(CLI::App* group, Context& context) {
     if (pending(status))
       throw StillChanging(status,
                           "it continues by itself, and kvctl standby promote takes it back");
+    if (status.primary_cluster_id() ==
+        OrFail(context.stores().Call(&v1::Cluster::Stub::Members, {})).cluster_id())
+      std::cerr << "kvctl: warning: both clusters have the same ID, so clients cannot tell them "
+                   "apart: give each client the addresses of one cluster only\n";
     std::cerr << "kvctl: the primary's users, roles and quotas replace those of this cluster\n";
     ShowRole(context, status);
   });
@@ -269,6 +279,7 @@ void AddPromoteCommand(CLI::App* group, const Context& context) {
       ->excludes(planned)
       ->excludes(replace);
   command->callback([&context, options] {
+    context.RequireOneCluster();
     RoleClient client(context);
     if (options->abort) return ShowRole(context, AbortPromotion(&client));
     const auto wait = absl::ToChronoMilliseconds(
@@ -317,6 +328,7 @@ void AddStandbyCommands(CLI::App& app, Context& context) {
   forget->callback([&context, cluster] {
     v1::ChangeStandbyRequest request;
     request.set_forget(*cluster);
+    context.RequireOneCluster();
     ShowRole(context, RoleClient(context).Change(request));
   });
 }

@@ -33,7 +33,8 @@ std::string FollowersText(const v1::StandbyStatus& status) {
 std::string StandbyStateText(const v1::StandbyStatus& status) {
   switch (status.state()) {
     case v1::StandbyStatus::PRIMARY: return "primary";
-    case v1::StandbyStatus::FENCING: return "becoming read-only";
+    case v1::StandbyStatus::FENCING:
+      return status.saving() ? "saving the keys that it discards" : "becoming read-only";
     case v1::StandbyStatus::READ_ONLY:
       return status.role().kind() == v1::ClusterRole::REPLACED ? Escape(RoleText(status.role()))
                                                                : "read-only, without a primary";
@@ -92,6 +93,14 @@ std::string StandbyStatusText(const v1::StandbyStatus& status) {
   for (uint64_t id : status.standbys_ahead()) {
     fields.emplace_back("lost writes",
                         absl::StrCat("the standby with cluster ID ", id, " has their only copy"));
+  }
+  for (const v1::StandbyStatus::Discarded& one : status.discarded()) {
+    const bool all = one.kept() == 0;
+    fields.emplace_back(
+        "discarded keys",
+        absl::StrCat(HumanBytes(one.bytes()), ", recoverable until ", StandbyTimeText(one.until()),
+                     " with kvctl ", all ? "backup create DIRECTORY" : "export FILE",
+                     " --discarded ", one.timestamp()));
   }
   for (const std::string& warning : status.warnings())
     fields.emplace_back("not inherited", Escape(warning));

@@ -160,7 +160,8 @@ void RunEtcdImport(Context& context, const EtcdImportWords& words) {
     return ShowDryRun(context, {{"deleted", OrFail(CountKeysIn(OrFail(context.client()), keys))}});
   }
   std::optional<EtcdProgressLine> line(std::in_place);
-  etcd_import::Target target(context.addresses, context.timeout(), context.security(), words.target,
+  etcd_import::Target target(context.answering(), context.timeout(), context.security(),
+                             words.target,
                              [&line](const etcd_import::Progress& now) { line->Show(now); });
   std::error_code error;
   bool is_file = std::filesystem::exists(words.source.endpoints, error) ||

@@ -1,5 +1,6 @@
 // export: a key range to a file, as of one timestamp.
 #include "absl/strings/str_cat.h"
+#include "client/kvctl/common/discarded_keys.h"
 #include "client/kvctl/common/incomplete_tables.h"
 #include "client/kvctl/common/views.h"
 #include "client/kvctl/transfer/export_file.h"
@@ -20,6 +21,7 @@ struct ExportArgs {
   std::string prefix;
   bool resume = false;
   bool verbatim = false;
+  std::optional<uint64_t> discarded;
 };
 
 class Exporter {
@@ -36,6 +38,7 @@ class Exporter {
     if (args_.resume && to_output_)
       throw Failure{absl::InvalidArgumentError("--resume: standard output cannot be resumed")};
     if (args_.resume) OrFail(file_.Resume());
+    if (args_.discarded) OpenDiscarded(context_, *args_.discarded);
     // The file stays as it is until there is an answer.
     auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
     if (!more && !scanner->status().ok()) Interrupt(scanner->status());
@@ -61,6 +64,7 @@ class Exporter {
     options.start = prefix_;
     options.end = PrefixEnd(prefix_);
     options.read.consistency = Consistency::kSnapshot;
+    options.read.timestamp = args_.discarded.value_or(0);
     if (file_.timestamp() == 0) return options;
     options.start = file_.last_key() + '\0';
     options.read.timestamp = file_.timestamp();
@@ -109,11 +113,11 @@ class Exporter {
     std::string message(status.message());
     // The history that the timestamp is in has been given up.
     bool too_old = absl::IsOutOfRange(status) && file_.timestamp() != 0;
-    if (too_old) {
+    if (too_old && !args_.discarded) {
       absl::StrAppend(
           &message, "; ", args_.file,
           " can no longer be completed at its timestamp: export again without --resume");
-    } else if (!to_output_ && file_.Interrupt()) {
+    } else if (!to_output_ && !args_.discarded && file_.Interrupt()) {
       absl::StrAppend(&message, "; to resume: ", GoOn());
     }
     progress_.Clear();
@@ -155,16 +159,23 @@ void AddExportCommand(CLI::App& app, Context& context) {
                    "json, raw: keys and values; csv, jsonl, text: only the rows")
       ->check(CLI::IsMember({"json", "raw", "csv", "jsonl", "text"}))
       ->capture_default_str();
-  command->add_flag("--resume", args->resume,
-                    "Resume an interrupted export, at its original timestamp");
+  CLI::Option* resume = command->add_flag(
+      "--resume", args->resume, "Resume an interrupted export, at its original timestamp");
   command->add_flag(
       "--verbatim", args->verbatim,
       "In CSV, do not put ' before cells that a spreadsheet would evaluate as formulas");
+  command
+      ->add_option(
+          "--discarded", args->discarded,
+          "Export the keys that standby follow has discarded, by their version in standby status")
+      ->excludes(resume);
   command->footer(kRecordFooter);
   command->callback([&context, args] {
     if (args->format == "json" || args->format == "raw") return Exporter(context, *args).Run();
-    if (args->resume)
-      throw Failure{absl::InvalidArgumentError("--resume needs --format json or raw")};
+    if (args->resume || args->discarded) {
+      throw Failure{absl::InvalidArgumentError(
+          absl::StrCat(args->resume ? "--resume" : "--discarded", " needs --format json or raw"))};
+    }
     std::string prefix = OrFail(context.Bytes(args->prefix));
     ExportRows(context, {args->file, args->format, prefix, args->verbatim},
                {.start = prefix, .end = PrefixEnd(prefix)});

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <thread>
 
+#include "absl/strings/str_cat.h"
+#include "client/lib/connection/cluster_survey.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/runtime/grpc/channel.h"
@@ -27,7 +30,7 @@ AnyStore::~AnyStore() {
   if (!process_.forked()) return;
   MutexLock lock(&mutex_);
   // Never destroyed: it would close the parent's connection.
-  new std::shared_ptr<grpc::Channel>(std::move(kept_));
+  new auto(std::move(kept_));
 }
 
 // Submitting and cancelling a job are absent: released programs repeat these calls of kvd::Jobs
@@ -65,17 +68,29 @@ absl::Status AnyStore::TryInTurn(const Attempt& attempt, Time end, const CallOpt
   constexpr std::chrono::milliseconds kPause(100);
   absl::Status last;
   bool any_responded = false;
+  bool surveys = choice_ != nullptr && choice_->generation() == 0;
   do {
+    if (surveys) SurveyNow(choice_, security_, end);
+    const Binding binding = FollowChoice();
+    if (!binding.chosen && absl::IsFailedPrecondition(binding.obstacle))
+      return absl::DeadlineExceededError(binding.obstacle.message());
+    surveys = choice_ != nullptr && binding.has_others;
     bool awaits = options.awaits_stores;
     size_t all = Next().second;
     for (size_t tried = 0; tried < all; ++tried) {
       std::string address = Next().first;
+      if (!IsCurrent(options.id)) {
+        const std::string why = absl::StrCat("job or bulk change ", options.id,
+                                             " belongs to a cluster that another one has replaced");
+        return *maybe_applied ? OutcomeUnknownError(why) : absl::AbortedError(why);
+      }
       Time until = std::max<Time>(ShareOf(end, all - tried), steady_clock::now() + options.takes);
       if (options.awaits_stores) until = std::min(until, end);
       // A store that gets no time would be blamed for the silence of another.
       if (tried > 0 && steady_clock::now() >= until) break;
-      auto channel = ChannelTo(address);
+      auto channel = ChannelTo(address, UseFor(options.bytes));
       const bool settled = AwaitConnection(channel, until);
+      if (options.bytes >= kAnnouncedBytesMin) until = std::max(until, end);
       const bool connected = settled && channel->GetState(false) == GRPC_CHANNEL_READY;
       grpc::Status result(grpc::StatusCode::UNAVAILABLE, "the store is unreachable");
       // A call on a failed channel returns the cause at once, which is the result without a wait.
@@ -86,8 +101,12 @@ absl::Status AnyStore::TryInTurn(const Attempt& attempt, Time end, const CallOpt
                                 ? absl::UnavailableError("the store has cancelled the call")
                                 : FromGrpc(result);
       if (!ShouldChangeStore(status)) {
-        Keep(address, channel);
-        if (ReasonOf(status) != ErrorReason::kRateLimited) return status;
+        Keep(address, UseFor(options.bytes), channel);
+        const bool repeats =
+            surveys && MayMeanFailover(status) &&
+            SurveyNow(choice_, security_, end).Repeats(status, binding.cluster, address);
+        if (!repeats && ReasonOf(status) != ErrorReason::kRateLimited) return status;
+        surveys = false;
         last = status;
         any_responded = awaits = true;
         break;
@@ -110,9 +129,33 @@ absl::Status AnyStore::TryInTurn(const Attempt& attempt, Time end, const CallOpt
   return last;
 }
 
-std::shared_ptr<grpc::Channel> AnyStore::ChannelTo(const std::string& address) {
+Binding AnyStore::FollowChoice() {
+  if (choice_ == nullptr) return {};
   MutexLock lock(&mutex_);
-  return address == stores_.current() && kept_ != nullptr ? kept_ : MakeChannel(address, security_);
+  Binding binding = choice_->binding();
+  if (std::exchange(generation_, binding.generation) != binding.generation) {
+    stores_ = StoreRotation(binding.addresses);
+    kept_.clear();
+    if (cluster_ && cluster_ != binding.cluster) issued_.emplace(UINT64_MAX, 0);
+    cluster_ = binding.cluster;
+  }
+  return binding;
+}
+
+void AnyStore::NoteIssued(uint64_t id) {
+  MutexLock lock(&mutex_);
+  if (id != 0 && issued_) issued_ = {std::min(issued_->first, id), std::max(issued_->second, id)};
+}
+
+bool AnyStore::IsCurrent(uint64_t id) {
+  MutexLock lock(&mutex_);
+  return id == 0 || !issued_ || (issued_->first <= id && id <= issued_->second);
+}
+
+std::shared_ptr<grpc::Channel> AnyStore::ChannelTo(const std::string& address, ChannelUse use) {
+  MutexLock lock(&mutex_);
+  return address == stores_.current() && kept_.contains(use) ? kept_.at(use)
+                                                             : MakeChannel(address, security_, use);
 }
 
 bool AnyStore::AwaitConnection(const std::shared_ptr<grpc::Channel>& channel, Time until) {
@@ -140,9 +183,10 @@ std::pair<std::string, size_t> AnyStore::Next() {
   return {stores_.current(), stores_.addresses().size()};
 }
 
-void AnyStore::Keep(const std::string& address, const std::shared_ptr<grpc::Channel>& channel) {
+void AnyStore::Keep(const std::string& address, ChannelUse use,
+                    const std::shared_ptr<grpc::Channel>& channel) {
   MutexLock lock(&mutex_);
-  if (address == stores_.current()) kept_ = channel;
+  if (address == stores_.current()) kept_[use] = channel;
 }
 
 void AnyStore::Leave(const std::string& address) {
@@ -150,7 +194,7 @@ void AnyStore::Leave(const std::string& address) {
   // Else another thread has done it.
   if (address != stores_.current()) return;
   stores_.Advance();
-  kept_ = nullptr;
+  kept_.clear();
 }
 
 void AnyStore::Skip() { Leave(Next().first); }

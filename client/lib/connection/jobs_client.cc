@@ -68,8 +68,10 @@ ResultReader::ResultReader(JobsClient* client, uint64_t job, std::optional<uint3
 
 bool ResultReader::Next(v1::FetchResultResponse* page) {
   while (!finished_) {
-    bool read =
-        stream_ == nullptr ? Open(page) : stream_->Read(page, steady_clock::now() + kQuietMax);
+    // A slow link may need the whole deadline for one page.
+    const AnyStore::Time until =
+        std::max(steady_clock::now() + kQuietMax, client_->stores_.Deadline());
+    bool read = stream_ == nullptr ? Open(page) : stream_->Read(page, until);
     if (read && Take(page)) return true;
     if (!read) finished_ = !GoOn();
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/lib/connection/cluster_survey.h"
 #include "client/lib/connection/message_stream.h"
 #include "client/lib/connection/store_finder.h"
 #include "kvd/v1/jobs.grpc.pb.h"
@@ -24,9 +25,9 @@ class JobsClient {
 
   // Requires: there is an address. Other stores are found when something takes long. `cluster`: any
   // other one is refused; 0: whichever answers.
-  JobsClient(std::vector<std::string> addresses, std::chrono::milliseconds deadline,
-             uint64_t cluster = 0, Security security = nullptr)
-      : stores_(std::move(addresses), deadline, std::move(security)),
+  JobsClient(const std::vector<std::string>& addresses, std::chrono::milliseconds deadline,
+             uint64_t cluster = 0, const Security& security = nullptr)
+      : stores_(addresses, deadline, security, NewChoice(addresses, cluster, security)),
         cluster_(cluster),
         finder_(&stores_, cluster) {}
 

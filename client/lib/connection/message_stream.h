@@ -57,6 +57,14 @@ class MessageStream {
     return open_;
   }
 
+  // Returns whether the store has begun to respond. Requires: nothing was read yet.
+  bool AwaitResponse(Time until) {
+    if (!open_ || process_.forked()) return false;
+    call_->reader->ReadInitialMetadata(nullptr);
+    open_ = Await(until);
+    return open_;
+  }
+
   // Ends a wait, and the stream with it. Thread-safe.
   void Cancel() {
     if (!process_.forked()) call_->context.TryCancel();
@@ -131,13 +139,15 @@ absl::Status OpenStream(AnyStore* stores, AnyStore::Time end,
       return (Stub(channel).*prepare)(context, request, queue);
     };
     *stream = std::make_unique<MessageStream<Message>>(call, until, stores->NewLivenessCheck());
-    if ((*stream)->Read(first, until)) return grpc::Status::OK;
+    // The metadata travels with the first message, for which a slow link gets all the time.
+    if ((*stream)->AwaitResponse(until) && (*stream)->Read(first, std::max(until, end)))
+      return grpc::Status::OK;
     grpc::Status status = (*stream)->Finish();
     stream->reset();
     return status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the store sent no response")
                        : status;
   };
-  return stores->Try(attempt, end);
+  return stores->Try(attempt, end, {.id = IssuedIdOf(request)});
 }
 
 }  // namespace kvd::client

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/connection/cluster_survey.h"
 #include "client/lib/connection/waiter.h"
 #include "client/lib/kv/check_options.h"
 #include "client/lib/kv/client_impl.h"
@@ -73,7 +74,8 @@ absl::StatusOr<std::unique_ptr<Client>> Client::ConnectAs(const Credentials& cre
                                                           const ClientOptions& options) {
   auto security = client::PrepareToConnect(credentials, options.addresses);
   if (!security.ok()) return security.status();
-  return std::make_unique<client::ClientImpl>(options, *security);
+  return std::make_unique<client::ClientImpl>(
+      options, *security, client::NewChoice(options.addresses, options.cluster_id, *security));
 }
 
 namespace client {
@@ -82,8 +84,9 @@ namespace {
 // About what a call takes beside its keys and values.
 constexpr size_t kCallBytes = 1 << 10;
 
-SessionOptions SessionOptionsOf(const ClientOptions& options) {
+SessionOptions SessionOptionsOf(const ClientOptions& options, SharedChoice choice) {
   SessionOptions session;
+  session.choice = std::move(choice);
   session.addresses = options.addresses;
   session.cluster = ClusterId(options.cluster_id);
   return session;
@@ -91,10 +94,10 @@ SessionOptions SessionOptionsOf(const ClientOptions& options) {
 
 }  // namespace
 
-ClientImpl::ClientImpl(const ClientOptions& options, const Security& security)
+ClientImpl::ClientImpl(const ClientOptions& options, const Security& security, SharedChoice choice)
     : options_(options),
       security_(security),
-      thread_(SessionThread::Start(SessionOptionsOf(options), security)) {}
+      thread_(SessionThread::Start(SessionOptionsOf(options, std::move(choice)), security)) {}
 
 ClientImpl::~ClientImpl() {
   // The parent's thread cannot be stopped from here.
@@ -319,7 +322,8 @@ void ClientImpl::SubmitBatch(const std::vector<Operation>& operations, const Wri
 }
 
 std::unique_ptr<Scanner> ClientImpl::Scan(const ScanOptions& options) {
-  return OpenScanner(thread_, options_, options);
+  return OpenScanner(thread_, options_, options,
+                     discarded_at_ != 0 && options.read.timestamp == discarded_at_);
 }
 
 }  // namespace client

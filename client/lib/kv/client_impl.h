@@ -21,7 +21,8 @@ class WatchThread;
 
 class ClientImpl : public Client {
  public:
-  ClientImpl(const ClientOptions& options, const Security& security);
+  // `choice` is null for a single address.
+  ClientImpl(const ClientOptions& options, const Security& security, SharedChoice choice = nullptr);
   ~ClientImpl() override;
 
   absl::StatusOr<std::optional<Value>> Get(std::string_view key,
@@ -41,6 +42,8 @@ class ClientImpl : public Client {
   absl::StatusOr<DeleteRangeResult> DeleteRange(std::string_view start,
                                                 std::string_view end) override;
   std::unique_ptr<Scanner> Scan(const ScanOptions& options) override;
+  // Later scans at this timestamp read the keys that a standby has discarded. For kvctl.
+  void ScanDiscardedAt(uint64_t timestamp) { discarded_at_ = timestamp; }
 
   void AsyncGet(std::string_view key, const ReadOptions& options, GetCallback done) override;
   void AsyncMultiGet(const std::vector<std::string>& keys, const ReadOptions& options,
@@ -182,6 +185,7 @@ class ClientImpl : public Client {
   std::once_flag watches_started_;
   std::shared_ptr<WatchThread> watches_;  // made by the first Watch
   std::atomic<size_t> unanswered_bytes_{0};
+  std::atomic<uint64_t> discarded_at_{0};
   const std::shared_ptr<SessionThread> thread_;
 };
 

@@ -23,8 +23,20 @@ milliseconds CertainPart(milliseconds ttl) { return ttl - ttl / 20; }
 
 void LeaseKeeping::Add(uint64_t id, const LeaseOptions& options, Clock::time_point asked) {
   std::lock_guard lock(mutex_);
+  LoseAllIfForced();
   leases_[id] = {options.ttl, options.on_lost, asked + options.ttl / 3,
                  asked + CertainPart(options.ttl)};
+  changed_.notify_all();
+}
+
+// The new primary may have a lease, but lack the writes that were made under it.
+void LeaseKeeping::LoseAllIfForced() {
+  const uint64_t moves = choice_ == nullptr ? 0 : choice_->forced_moves();
+  if (std::exchange(forced_moves_, moves) == moves) return;
+  for (auto& [id, lease] : leases_) {
+    lease.lost = true;
+    lease.until = Clock::time_point();
+  }
   changed_.notify_all();
 }
 
@@ -35,6 +47,7 @@ void LeaseKeeping::Remove(uint64_t id) {
 
 LeaseKeeping::Clock::time_point LeaseKeeping::HeldUntil(uint64_t id) {
   std::lock_guard lock(mutex_);
+  LoseAllIfForced();
   auto lease = leases_.find(id);
   return lease == leases_.end() ? Clock::time_point() : lease->second.until;
 }
@@ -71,6 +84,7 @@ bool LeaseKeeping::MakeIdle(uint64_t id) {
 
 uint64_t LeaseKeeping::TakeIdle(milliseconds ttl) {
   std::lock_guard lock(mutex_);
+  LoseAllIfForced();
   const Clock::time_point now = Clock::now();
   // The most recent one, so that surplus leases stay idle and are revoked.
   auto found = std::find_if(idle_.rbegin(), idle_.rend(), [&](const Idle& idle) {
@@ -152,7 +166,7 @@ void LeaseKeeping::Renew(const v1::LeaseRequest& request, milliseconds deadline,
   for (const auto& told : answer->leases()) {
     auto lease = leases_.find(told.lease_id());
     if (lease == leases_.end()) continue;
-    bool ended = told.ttl_ms() == 0 || lease->second.key_lost;
+    bool ended = told.ttl_ms() == 0 || lease->second.lost;
     lease->second.next = asked + lease->second.ttl / 3;
     lease->second.until = ended ? Clock::time_point() : asked + CertainPart(lease->second.ttl);
   }
@@ -186,13 +200,14 @@ void LeaseKeeping::OnKeysRead(const std::vector<std::pair<uint64_t, KeyVersion>>
     bool intact = item++->version().version() == expected.version;
     auto lease = leases_.find(id);
     if (intact || lease == leases_.end() || lease->second.depends_on != expected) continue;
-    lease->second.key_lost = true;
+    lease->second.lost = true;
     lease->second.until = Clock::time_point();
     changed_.notify_all();
   }
 }
 
 void LeaseKeeping::DropEnded(std::unique_lock<std::mutex>* lock) {
+  LoseAllIfForced();
   std::vector<std::function<void()>> lost;
   for (auto it = leases_.begin(); it != leases_.end();) {
     bool ended = it->second.until <= Clock::now();

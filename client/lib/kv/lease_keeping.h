@@ -16,6 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/lib/kv/kept_lease.h"
+#include "client/lib/session/cluster_choice.h"
 #include "kvd/lease.h"
 #include "kvd/v1/kv.pb.h"
 
@@ -34,10 +35,12 @@ class LeaseKeeping {
   // Revokes a lease without waiting.
   using Revoke = std::function<void(uint64_t id)>;
 
-  LeaseKeeping(Ask ask, Read read, Revoke revoke)
+  // All leases are lost when `choice`, unless it is null, moves by a forced promotion.
+  LeaseKeeping(Ask ask, Read read, Revoke revoke, SharedChoice choice = nullptr)
       : ask_(std::move(ask)),
         read_(std::move(read)),
         revoke_(std::move(revoke)),
+        choice_(std::move(choice)),
         thread_([this] { Run(); }) {}
 
   // The lease was granted by a request that was sent at `asked`.
@@ -66,8 +69,8 @@ class LeaseKeeping {
     Clock::time_point next;   // to be kept alive again
     Clock::time_point until;  // it lasts certainly
     KeyVersion depends_on = {};
-    bool key_lost = false;  // no keep-alive raises `until` any more
-    int holds = 0;          // that it has served
+    bool lost = false;  // no keep-alive raises `until` any more
+    int holds = 0;      // that it has served
   };
   struct Idle {
     uint64_t id = 0;
@@ -75,6 +78,8 @@ class LeaseKeeping {
   };
 
   void Run();
+  // Requires: the mutex is held.
+  void LoseAllIfForced();
   // Asks for those that are due, and those that soon are.
   void KeepDue(std::unique_lock<std::mutex>* lock);
   void Renew(const v1::LeaseRequest& request, std::chrono::milliseconds deadline,
@@ -92,12 +97,14 @@ class LeaseKeeping {
   const Ask ask_;
   const Read read_;
   const Revoke revoke_;
+  const SharedChoice choice_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::map<uint64_t, Kept> leases_;
   Clock::time_point check_keys_at_ = Clock::time_point::max();  // max: no lease depends on a key
   std::deque<Idle> idle_;                                       // the oldest first
   Clock::time_point wakes_at_ = Clock::time_point::max();       // the thread, at the latest
+  uint64_t forced_moves_ = 0;
   bool pool_closed_ = false;
   bool stopped_ = false;
   std::thread thread_;

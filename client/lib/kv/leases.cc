@@ -144,6 +144,7 @@ void ClientImpl::StartLeaseKeeping() {
   // The stores in the options may be gone by now. Not under the mutex, which callbacks take.
   SessionOptions session;
   session.addresses = options_.addresses;
+  session.choice = thread_->choice();
   (void)thread_->Run([&] {
     session.addresses = thread_->session()->addresses();
     session.cluster = thread_->session()->cluster();
@@ -156,7 +157,7 @@ void ClientImpl::StartLeaseKeeping() {
         return AskOfLeases(lease_thread_.get(), request, deadline);
       },
       [this](const auto& keys, auto done) { ReadKeys(lease_thread_.get(), keys, std::move(done)); },
-      [this](uint64_t id) { RevokeLater(id); });
+      [this](uint64_t id) { RevokeLater(id); }, thread_->choice());
 }
 
 absl::StatusOr<std::unique_ptr<Lease>> ClientImpl::Grant(const LeaseOptions& options) {

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/lib/connection/cluster_survey.h"
 #include "client/lib/connection/message_stream.h"
 #include "client/lib/kv/check_options.h"
 #include "client/lib/kv/convert.h"
@@ -19,7 +20,7 @@ namespace {
 class StreamScanner : public LeaseAwareScanner {
  public:
   StreamScanner(std::shared_ptr<SessionThread> thread, const ClientOptions& client,
-                const ScanOptions& options)
+                const ScanOptions& options, bool discarded)
       : thread_(std::move(thread)) {
     request_.mutable_range()->set_start(options.start);
     request_.mutable_range()->set_end(options.end);
@@ -27,6 +28,7 @@ class StreamScanner : public LeaseAwareScanner {
     request_.set_reverse(options.reverse);
     request_.set_keys_only(options.keys_only);
     request_.set_count_only(options.count_only);
+    request_.set_discarded(discarded);
     FillRead(options.read, request_.mutable_read());
     auto time = TimeFor(options.read.deadline, client);
     absl::Status valid = CheckRead(options.read);
@@ -115,10 +117,18 @@ class StreamScanner : public LeaseAwareScanner {
     }
     absl::Status may = thread_->CheckMayWait("Scanner::Next");
     if (!may.ok()) return Fail(may);
+    if (const SharedChoice& choice = thread_->choice();
+        choice != nullptr && choice->generation() == 0) {
+      const Binding binding = Survey();
+      if (absl::IsFailedPrecondition(binding.obstacle) && !binding.chosen)
+        return Fail(absl::DeadlineExceededError(binding.obstacle.message()));
+    }
     std::shared_ptr<grpc::Channel> channel;
     std::optional<LivenessCheck> liveness;
     bool runs = thread_->Run([&] {
       Session* session = thread_->session();
+      session->FollowChoice();
+      if (failures_ > 0) session->SuspectFailover();
       // The response to the discovery also fixes the cluster ID of a new client.
       session->DiscoverStores();
       request_.mutable_header()->set_cluster_id(session->cluster().value());
@@ -138,9 +148,19 @@ class StreamScanner : public LeaseAwareScanner {
     return true;
   }
 
+  Binding Survey() const {
+    return SurveyNow(thread_->choice(), thread_->network()->security(), page_end_);
+  }
+
+  bool FollowsFailover(const absl::Status& status) const {
+    return thread_->choice() != nullptr && MayMeanFailover(status) &&
+           thread_->choice()->binding().has_others &&
+           Survey().Repeats(status, ClusterId(request_.header().cluster_id()), address_);
+  }
+
   void Retry(const absl::Status& status) {
     constexpr Backoff kScanBackoff{milliseconds(20), milliseconds(500)};
-    if (!IsResumable(status)) {
+    if (!IsResumable(status) && !FollowsFailover(status)) {
       Fail(status);
     } else if (std::chrono::steady_clock::now() >= page_end_) {
       Fail(absl::DeadlineExceededError(
@@ -171,8 +191,9 @@ class StreamScanner : public LeaseAwareScanner {
 }  // namespace
 
 std::unique_ptr<Scanner> OpenScanner(std::shared_ptr<SessionThread> thread,
-                                     const ClientOptions& client, const ScanOptions& options) {
-  return std::make_unique<StreamScanner>(std::move(thread), client, options);
+                                     const ClientOptions& client, const ScanOptions& options,
+                                     bool discarded) {
+  return std::make_unique<StreamScanner>(std::move(thread), client, options, discarded);
 }
 
 }  // namespace kvd::client

@@ -10,7 +10,9 @@
 namespace kvd::client {
 
 // May outlive the client: then it ends with an error where it would open another stream.
+// `discarded`: as in ScanRequest.
 std::unique_ptr<Scanner> OpenScanner(std::shared_ptr<SessionThread> thread,
-                                     const ClientOptions& client, const ScanOptions& options);
+                                     const ClientOptions& client, const ScanOptions& options,
+                                     bool discarded);
 
 }  // namespace kvd::client

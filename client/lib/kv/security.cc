@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "client/lib/connection/process_mark.h"
@@ -36,10 +37,14 @@ class PasswordSecurity : public ChannelSecurity,
                          public std::enable_shared_from_this<PasswordSecurity> {
  public:
   PasswordSecurity(Security tls, const Credentials& credentials)
+      : PasswordSecurity(std::move(tls), credentials.user, credentials.password,
+                         PasswordFileOf(credentials)) {}
+  PasswordSecurity(Security tls, std::string user, std::string password, std::string password_file)
       : tls_(std::move(tls)),
-        user_(credentials.user),
-        password_file_(PasswordFileOf(credentials)),
-        password_(credentials.password) {}
+        user_(std::move(user)),
+        password_file_(std::move(password_file)),
+        first_password_(std::move(password)),
+        password_(first_password_) {}
 
   std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) override {
     auto plugin = std::make_unique<Plugin>(shared_from_this(), address);
@@ -49,9 +54,47 @@ class PasswordSecurity : public ChannelSecurity,
     return grpc::CompositeChannelCredentials(tls_->CredentialsFor(address), token);
   }
 
+  Security SeparateLogins() override { return std::make_shared<Separate>(shared_from_this()); }
+
+  // Does not wait for a login in progress, which may be at a frozen store.
+  void UseLoginAt(const std::string& address) override {
+    const std::shared_ptr<PasswordSecurity> other = SeparateFor(address);
+    MutexLock lock(&current_mutex_);
+    MutexLock other_lock(&other->current_mutex_);
+    current_ = other->current_;
+    adopted_ = true;
+  }
+
  private:
   using Clock = std::chrono::steady_clock;
   using Metadata = std::multimap<std::string, std::string>;
+
+  class Separate : public ChannelSecurity {
+   public:
+    explicit Separate(std::shared_ptr<PasswordSecurity> owner) : owner_(std::move(owner)) {}
+    std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) override {
+      return owner_->SeparateFor(address)->CredentialsFor(address);
+    }
+
+   private:
+    const std::shared_ptr<PasswordSecurity> owner_;
+  };
+
+  std::shared_ptr<PasswordSecurity> SeparateFor(const std::string& address) {
+    MutexLock lock(&current_mutex_);
+    std::shared_ptr<PasswordSecurity>& separate = separate_[address];
+    if (separate == nullptr)
+      separate = std::make_shared<PasswordSecurity>(tls_, user_, first_password_, password_file_);
+    return separate;
+  }
+
+  void TakeAdoptedLogin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    MutexLock lock(&current_mutex_);
+    if (!std::exchange(adopted_, false)) return;
+    if (!current_.password.empty()) password_ = current_.password;
+    token_ = current_.token;
+    renew_at_ = current_.renew_at;
+  }
 
   // gRPC calls it once the store's certificate is verified. A blocking plugin runs in a thread
   // pool, where gRPC 1.51 can delay it by a second. So it blocks only if it needs a login.
@@ -103,7 +146,7 @@ class PasswordSecurity : public ChannelSecurity,
     token_ = response.token();
     renew_at_ = Clock::now() + std::chrono::seconds(1 + response.seconds() / 2);
     MutexLock lock(&current_mutex_);
-    current_ = {password_, token_, renew_at_};
+    if (!adopted_) current_ = {password_, token_, renew_at_};
     return status;
   }
 
@@ -135,6 +178,7 @@ class PasswordSecurity : public ChannelSecurity,
 
   grpc::Status AddToken(const std::string& address, Metadata* metadata) {
     MutexLock lock(&mutex_);
+    TakeAdoptedLogin();
     FollowPasswordFile(address);
     grpc::Status status = Clock::now() < renew_at_ ? grpc::Status::OK : LogIn(address, password_);
     if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
@@ -152,6 +196,7 @@ class PasswordSecurity : public ChannelSecurity,
   const Security tls_;
   const std::string user_;
   const std::string password_file_;
+  const std::string first_password_;
   Mutex mutex_;
   std::string password_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point next_file_login_ ABSL_GUARDED_BY(mutex_);
@@ -164,8 +209,11 @@ class PasswordSecurity : public ChannelSecurity,
     std::string token;
     Clock::time_point renew_at;
   };
-  Mutex current_mutex_;                            // not held during a login
-  Login current_ ABSL_GUARDED_BY(current_mutex_);  // the last successful one
+  Mutex current_mutex_;                                   // not held during a login
+  Login current_ ABSL_GUARDED_BY(current_mutex_);         // the last successful one
+  bool adopted_ ABSL_GUARDED_BY(current_mutex_) = false;  // current_ is newer than token_
+  std::map<std::string, std::shared_ptr<PasswordSecurity>> separate_
+      ABSL_GUARDED_BY(current_mutex_);
 };
 
 }  // namespace

@@ -33,6 +33,7 @@ void SessionThread::End() {
 
 void SessionThread::EndCalls() {
   network_.Stop();
+  surveys_.Stop();
   std::deque<Task> rest;
   {
     MutexLock lock(&mutex_);

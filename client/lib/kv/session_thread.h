@@ -25,6 +25,8 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
   // caller: then it ends once the callback has returned. In a forked process it does nothing.
   void End();
 
+  // Null for a client with one address.
+  const SharedChoice& choice() const { return choice_; }
   const ProcessMark& process() const { return process_; }
   // Whether `method` may wait for something that this thread does: FAILED_PRECONDITION if it would
   // wait for ever.
@@ -45,7 +47,9 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
   SessionThread(const SessionOptions& options, const Security& security)
       : loop_(std::make_unique<grpc::CompletionQueue>()),
         network_(&loop_, /*sealed=*/false, security),
-        session_(&loop_, &network_, options) {}
+        surveys_(&loop_, /*sealed=*/false, ForEachAddress(security)),
+        session_(&loop_, &network_, options, &surveys_),
+        choice_(options.choice) {}
 
   void RunNext();
   void EndCalls();
@@ -54,7 +58,9 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
   const ProcessMark process_;
   CqLoop loop_;
   GrpcNetwork network_;
+  GrpcNetwork surveys_;
   Session session_;
+  const SharedChoice choice_;
   std::thread thread_;  // owned by the client
 
   Mutex mutex_;

@@ -46,8 +46,9 @@ std::unique_ptr<Watcher> FailedWatcher(const absl::Status& status, Watcher::Seen
 std::unique_ptr<Watcher> ClientImpl::Watch(const WatchOptions& options, Watcher::Seen seen) {
   if (thread_->process().forked())
     return FailedWatcher(thread_->process().Check(), std::move(seen));
-  std::call_once(watches_started_,
-                 [this] { watches_ = std::make_shared<WatchThread>(options_, security_); });
+  std::call_once(watches_started_, [this] {
+    watches_ = std::make_shared<WatchThread>(options_, security_, thread_->choice());
+  });
   uint64_t cluster_id = options_.cluster_id;
   auto read_cluster_id = [&] {
     cluster_id = thread_->session()->cluster().value();

@@ -13,7 +13,7 @@
 
 namespace kvd::client {
 
-Session::Session(Loop* loop, Network* network, const SessionOptions& options)
+Session::Session(Loop* loop, Network* network, const SessionOptions& options, Network* surveys)
     : loop_(loop),
       network_(network),
       options_(options),
@@ -22,6 +22,9 @@ Session::Session(Loop* loop, Network* network, const SessionOptions& options)
       cluster_(options.cluster),
       stores_(options.addresses) {
   stores_.set_turn(loop_->random().Below(options.addresses.size()));
+  if (options.choice != nullptr)
+    surveyor_.emplace(loop, surveys != nullptr ? surveys : network, options.choice,
+                      [this] { ReleaseHeld(); });
 }
 
 Session::~Session() = default;
@@ -64,6 +67,7 @@ void Session::Submit(RequestItem item, MonotonicTime deadline, Callback callback
 }
 
 void Session::Send(uint64_t id) {
+  if (HoldsUnbound(id)) return;
   Call& call = *calls_.at(id);
   call.address = AddressFor(call);
   if (!EnterWindow(id, call)) return;
@@ -93,6 +97,7 @@ void Session::Send(uint64_t id) {
 }
 
 void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseItem> answer) {
+  FollowChoice();
   auto it = calls_.find(id);
   if (it == calls_.end() || it->second->attempt != attempt || !it->second->waiting_answer) return;
   Call& call = *it->second;
@@ -117,6 +122,7 @@ void Session::OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseIte
   }
   const v1::ResponseHeader& header = *HeaderOf(*answer);
   if (!cluster_) cluster_ = ClusterId(header.cluster_id());
+  if (header.read_only()) SuspectFailover();
   if (call.recipe) {
     NoteRecipeResponse(call, header);
   } else {
@@ -133,6 +139,10 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
   call.last_error = WithPrefix(error, call.address, ": ");
   if (call.recipe && info.reason == ErrorReason::kUnsupported) return OnStoreTooOld(id, call);
   if (rule.outcome == WriteOutcome::kUnknown) call.maybe_applied = true;
+  if (HoldsRefused(id, call, error)) return;
+  // The stores of a replaced cluster may have lost their quorum too.
+  if (rule.action == ErrorAction::kTryAnotherStore || info.reason == ErrorReason::kNotLeader)
+    SuspectFailover();
   switch (rule.action) {
     case ErrorAction::kRedirect: {
       // Refused before anything was logged. A fresh hint is followed at once, but not in circles.
@@ -168,12 +178,16 @@ void Session::OnError(uint64_t id, Call& call, const absl::Status& error) {
       return RetryAfter(id, call, Duration::zero());
     case ErrorAction::kFail:
       if (!call.too_old.empty()) recipe_store_ = call.address;
-      // An earlier attempt may still be applied, although this one was refused.
-      if (rule.outcome != WriteOutcome::kFinal && call.maybe_applied && !call.read)
-        return Finish(id, OutcomeUnknownError(FromAbsl(error.message())));
-      return Finish(id, error);
+      return Fail(id, call, error);
   }
   RetryAfter(id, call, std::max<Duration>(milliseconds(info.retry_after_ms), RetryDelay(call)));
+}
+
+void Session::Fail(uint64_t id, const Call& call, const absl::Status& error) {
+  // An earlier attempt may still be applied, although this one was refused.
+  const bool unknown =
+      RuleFor(error).outcome != WriteOutcome::kFinal && call.maybe_applied && !call.read;
+  Finish(id, unknown ? OutcomeUnknownError(FromAbsl(error.message())) : error);
 }
 
 Duration Session::RetryDelay(const Call& call) {

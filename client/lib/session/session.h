@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "client/lib/session/range_cache.h"
 #include "client/lib/session/send_window.h"
 #include "client/lib/session/store_rotation.h"
+#include "client/lib/session/surveyor.h"
 #include "proto/foundation/base/ids.h"
 #include "proto/foundation/runtime/lifetime.h"
 #include "proto/foundation/runtime/loop.h"
@@ -30,6 +32,8 @@ using kvd::ResponseItem;
 struct SessionOptions {
   std::vector<std::string> addresses;  // at least one, host:port
   ClusterId cluster;                   // 0: whichever answers first
+  // If it is set, it decides the cluster and its addresses instead.
+  SharedChoice choice;
   // One attempt waits this long for its answer before another store is tried.
   Duration attempt_timeout = milliseconds(2000);
   Duration backoff_min = milliseconds(10);
@@ -45,8 +49,9 @@ class Session {
  public:
   using Callback = std::function<void(absl::StatusOr<ResponseItem>)>;
 
-  // Both outlive the session. Draws its client id from the loop's randomness.
-  Session(Loop* loop, Network* network, const SessionOptions& options);
+  // The pointers outlive the session. Draws its client id from the loop's randomness. `surveys`
+  // replaces `network` for the surveys of a choice.
+  Session(Loop* loop, Network* network, const SessionOptions& options, Network* surveys = nullptr);
   ~Session();
 
   // Executes a request, exactly once if it is a write, and calls back by `deadline`. Requests
@@ -92,6 +97,10 @@ class Session {
   // Where the keys are, as far as this client was told.
   const RangeCache& ranges() const { return ranges_; }
   void NoteLocated(const v1::LocateResponse& located);
+  // Applies a change of the choice that another part of the client has caused.
+  void FollowChoice();
+  // Makes a survey soon, if another cluster may have taken over.
+  void SuspectFailover();
   size_t in_flight() const { return calls_.size(); }
 
  private:
@@ -109,6 +118,14 @@ class Session {
   bool StoresAreOld() const { return loop_->Now() - stores_at_ >= options_.stores_age_max; }
   void NoteGroup(const Call& call, GroupId group, const std::string& leader);
   void Send(uint64_t id);
+  // session_failover.cc
+  bool IsBindingOutdated() const;
+  // Each returns whether the call now waits for a survey.
+  bool HoldsUnbound(uint64_t id);
+  bool HoldsRefused(uint64_t id, Call& call, const absl::Status& error);
+  void ReleaseHeld();
+  // Takes all calls to the new cluster.
+  void Move(bool forced);
   // session_recipes.cc
   std::vector<std::string> UntriedStores(const Call& call) const;
   // Empty if the call is routed like any other.
@@ -133,6 +150,7 @@ class Session {
   void NoteOutcome(const Call& call, const absl::StatusOr<ResponseItem>& answer);
   void OnAnswer(uint64_t id, uint32_t attempt, absl::StatusOr<ResponseItem> answer);
   void OnError(uint64_t id, Call& call, const absl::Status& error);
+  void Fail(uint64_t id, const Call& call, const absl::Status& error);
   void RetryAfter(uint64_t id, Call& call, Duration delay);
   void WatchDeadline(uint64_t id, Call& call, MonotonicTime now);
   void SetDeadlineTimer(uint64_t id, Call& call);
@@ -166,6 +184,9 @@ class Session {
   absl::btree_map<uint64_t, std::unique_ptr<Call>> calls_;
   std::unique_ptr<Timer> new_calls_timer_;     // see WatchDeadline
   std::map<std::string, SendWindow> windows_;  // by address
+  std::optional<Surveyor> surveyor_;           // set if there is a choice
+  Binding binding_;
+  std::vector<uint64_t> held_;  // calls that wait for a survey
   Lifetime lifetime_;
 };
 

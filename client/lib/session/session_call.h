@@ -32,6 +32,7 @@ struct Session::Call {
   bool maybe_applied = false;
   bool followed_hint = false;
   absl::Status last_error;
+  absl::Status refusal;  // its result, unless the next survey finds a fail-over
   std::unique_ptr<Timer> deadline_timer;
   std::unique_ptr<Timer> retry_timer;
 };

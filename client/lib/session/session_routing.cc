@@ -33,6 +33,7 @@ void Session::NoteUnresponsive(const std::string& address) {
   if (leader_ == address) leader_.clear();
   if (recipe_store_ == address) recipe_store_.clear();
   ranges_.NoteLost(address);
+  SuspectFailover();
   stores_.Avoid(address, loop_->Now() + options_.attempt_timeout * 3 / 2);
 }
 
@@ -61,6 +62,7 @@ void Session::Locate(const std::string& key) {
 
 void Session::NoteLocated(const v1::LocateResponse& located) {
   ranges_.Take(located);
+  if (surveyor_ && binding_.has_others && HasRelatives(located.role())) surveyor_->Refresh();
   if (located.store_addresses().empty()) return;
   stores_.ForgetDiscovered();
   for (const std::string& address : located.store_addresses()) stores_.Add(address);

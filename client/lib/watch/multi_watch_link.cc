@@ -26,6 +26,7 @@ class MultiWatchLink : public WatchLink, public std::enable_shared_from_this<Mul
     auto* start = NextMessage().add_starts();
     start->set_watch_id(id);
     *start->mutable_request() = request;
+    start->mutable_request()->set_announce(true);
   }
   void Acknowledge(uint64_t id) override { NextMessage().add_acknowledged(id); }
   void Cancel(uint64_t id) override { NextMessage().add_cancelled(id); }
@@ -64,6 +65,8 @@ class MultiWatchLink : public WatchLink, public std::enable_shared_from_this<Mul
   void Read() {
     stream_->Read(&response_, Tag([this](bool ok) {
       if (!ok) return Finish();
+      if (response_.announced_bytes() != 0 && handler_ != nullptr)
+        handler_->OnAnnounced(response_.announced_bytes());
       for (const auto& item : response_.items()) Deliver(item);
       Read();
     }));

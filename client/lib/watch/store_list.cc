@@ -21,6 +21,14 @@ void StoreList::CancelCall() {
   call_->context.TryCancel();
 }
 
+void StoreList::Reset(std::vector<std::string> addresses, uint64_t cluster_id) {
+  CancelCall();
+  call_ = nullptr;
+  StoreRotation::operator=(StoreRotation(std::move(addresses)));
+  cluster_id_ = cluster_id;
+  next_refresh_ = kLongAgo;
+}
+
 void StoreList::Refresh(const std::shared_ptr<CqLoop>& loop,
                         const std::shared_ptr<grpc::Channel>& channel) {
   if (loop->Now() < next_refresh_ || (call_ != nullptr && call_->channel == channel.get())) return;

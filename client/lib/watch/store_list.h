@@ -21,6 +21,8 @@ class StoreList : public StoreRotation {
       : StoreRotation(std::move(addresses)), cluster_id_(cluster_id) {}
   ~StoreList();
 
+  // Replaces all stores by those of this cluster.
+  void Reset(std::vector<std::string> addresses, uint64_t cluster_id);
   // Asks the store for the cluster's members in the background, unless the list is recent.
   void Refresh(const std::shared_ptr<CqLoop>& loop, const std::shared_ptr<grpc::Channel>& channel);
 
@@ -28,7 +30,7 @@ class StoreList : public StoreRotation {
   struct Call;
   void CancelCall();
 
-  const uint64_t cluster_id_;
+  uint64_t cluster_id_;
   MonotonicTime next_refresh_ = kLongAgo;
   std::shared_ptr<Call> call_;  // the latest one
 };

@@ -17,6 +17,8 @@ class WatchLink {
    public:
     virtual ~Handler() = default;
     virtual void OnResponse(uint64_t id, const v1::WatchResponse& response) = 0;
+    // The next message has this size.
+    virtual void OnAnnounced(uint64_t bytes) = 0;
     virtual void OnWatchEnded(uint64_t id, const absl::Status& status) = 0;
     virtual void OnLinkEnded(const absl::Status& status) = 0;
   };

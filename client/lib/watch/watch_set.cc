@@ -27,11 +27,15 @@ bool MayResume(const absl::Status& status) { return status.ok() || IsResumable(s
 }  // namespace
 
 WatchSet::WatchSet(std::shared_ptr<CqLoop> loop, std::vector<std::string> addresses,
-                   uint64_t cluster_id, Security security)
+                   uint64_t cluster_id, Security security, const SharedChoice& choice)
     : loop_(std::move(loop)),
       security_(std::move(security)),
       stores_(std::move(addresses), cluster_id),
-      open_timeout_(kOpenTimeoutMin) {}
+      surveys_(loop_.get(), /*sealed=*/false, ForEachAddress(security_)),
+      open_timeout_(kOpenTimeoutMin) {
+  if (choice != nullptr)
+    surveyor_.emplace(loop_.get(), &surveys_, choice, [this] { OnSurveyed(); });
+}
 
 WatchSet::~WatchSet() { Disconnect(); }
 
@@ -56,10 +60,12 @@ void WatchSet::Remove(uint64_t key) {
 }
 
 void WatchSet::Advance(Watch& watch) {
-  if (!watch.feed->HasRoom()) return;
+  if (!watch.feed->HasRoom() || !watch.refusal.ok()) return;
   if (watch.id == 0) {
     if (link_ == nullptr && retry_ != nullptr) return;
+    if (!FollowChoice()) return;
     if (link_ == nullptr) Connect();
+    if (binding_.cluster) watch.request.mutable_header()->set_cluster_id(binding_.cluster.value());
     watch.id = ++last_id_;
     watch.responded = false;
     watch.unacknowledged = 0;
@@ -84,6 +90,10 @@ void WatchSet::Stop(Watch& watch) {
 
 void WatchSet::OnResponse(uint64_t id, const v1::WatchResponse& response) {
   liveness_.reset();
+  // The other watches have waited behind a large message.
+  if (std::exchange(announced_until_, std::nullopt)) {
+    for (auto& [other, watch] : started_) watch->active_at = loop_->Now();
+  }
   auto it = started_.find(id);
   if (it == started_.end()) return;
   Watch& watch = *it->second;
@@ -106,12 +116,21 @@ void WatchSet::OnResponse(uint64_t id, const v1::WatchResponse& response) {
   Advance(watch);
 }
 
+void WatchSet::OnAnnounced(uint64_t bytes) {
+  announced_until_ = loop_->Now() + TransferTimeMax(bytes);
+}
+
 void WatchSet::OnWatchEnded(uint64_t id, const absl::Status& status) {
   auto it = started_.find(id);
   if (it == started_.end()) return;
   Watch& watch = *it->second;
   // The stream's token was accepted before. A new stream has a new one.
   if (absl::IsUnauthenticated(status) && last_opened_ != kLongAgo) return ChangeStore();
+  if (surveyor_ && binding_.has_others && MayMeanFailover(status)) {
+    watch.refusal = status;
+    Stop(watch);
+    return surveyor_->Demand();
+  }
   if (!MayResume(status)) {
     watch.feed->Give(status);
     Remove(watch.key);
@@ -150,6 +169,7 @@ void WatchSet::Disconnect() {
   if (link_ != nullptr) link_->Close();
   link_ = nullptr;
   channel_ = nullptr;
+  announced_until_.reset();
   check_ = nullptr;
   liveness_poll_ = nullptr;
   liveness_.reset();
@@ -158,6 +178,7 @@ void WatchSet::Disconnect() {
 void WatchSet::ChangeStore() {
   Disconnect();
   stores_.Advance();
+  if (surveyor_ && binding_.has_others) surveyor_->Suspect();
   RetrySoon();
 }
 
@@ -178,7 +199,10 @@ void WatchSet::CheckLiveness() {
 void WatchSet::CheckSilence() {
   if (watches_.empty()) return Disconnect();
   MonotonicTime now = loop_->Now();
+  if (surveyor_ && binding_.has_others) surveyor_->Refresh();
+  if (FollowChoice() && link_ == nullptr) return;
   for (const auto& [id, watch] : started_) {
+    if (announced_until_ && now < *announced_until_) break;
     // Many watches take a while to open: the store is silent only if none does.
     if (!watch->responded && now >= std::max(watch->active_at, last_opened_) + open_timeout_) {
       open_timeout_ = std::min(2 * open_timeout_, kOpenTimeoutMax);
@@ -189,6 +213,36 @@ void WatchSet::CheckSilence() {
   }
   stores_.Refresh(loop_, channel_);
   check_ = loop_->After(kSilenceCheckInterval, [this] { CheckSilence(); });
+}
+
+bool WatchSet::FollowChoice() {
+  if (!surveyor_) return true;
+  if (surveyor_->choice().generation() != binding_.generation) {
+    const ClusterId before = binding_.cluster;
+    binding_ = surveyor_->choice().binding();
+    Disconnect();
+    stores_.Reset(binding_.addresses, binding_.cluster.value());
+    if (binding_.cluster != before) {
+      for (auto& [key, watch] : watches_) watch.refusal = absl::OkStatus();
+    }
+    loop_->Post(lifetime_.Bind([this] { AdvanceAll(); }));
+  }
+  if (!binding_.chosen) surveyor_->Demand();
+  return binding_.chosen;
+}
+
+void WatchSet::OnSurveyed() {
+  const Binding next = surveyor_->choice().binding();
+  std::vector<uint64_t> ended;
+  for (auto& [key, watch] : watches_) {
+    const absl::Status refusal = std::exchange(watch.refusal, {});
+    if (refusal.ok() || next.Repeats(refusal, binding_.cluster, stores_.current())) continue;
+    watch.feed->Give(refusal);
+    ended.push_back(key);
+  }
+  for (uint64_t key : ended) Remove(key);
+  if (next.generation == binding_.generation) binding_ = next;
+  if (!watches_.empty() && FollowChoice()) AdvanceAll();
 }
 
 }  // namespace kvd::client

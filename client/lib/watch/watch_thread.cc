@@ -7,12 +7,13 @@
 
 namespace kvd::client {
 
-WatchThread::WatchThread(const ClientOptions& options, const Security& security)
+WatchThread::WatchThread(const ClientOptions& options, const Security& security,
+                         const SharedChoice& choice)
     : loop_(std::make_unique<grpc::CompletionQueue>()) {
   // The loop runs until the set and its last operation have ended.
   std::shared_ptr<CqLoop> running(&loop_, [](CqLoop* loop) { loop->Stop(); });
   watches_ = std::make_unique<WatchSet>(std::move(running), options.addresses, options.cluster_id,
-                                        security);
+                                        security, choice);
   thread_ = std::thread([this] {
     loop_.Run();
     loop_.Drain(Duration::zero());

@@ -18,7 +18,7 @@ class WatchThread {
     std::shared_ptr<WatchFeed> feed;
   };
 
-  WatchThread(const ClientOptions& options, const Security& security);
+  WatchThread(const ClientOptions& options, const Security& security, const SharedChoice& choice);
   ~WatchThread();
 
   // `cluster_id` is 0 for any cluster.

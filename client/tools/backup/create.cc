@@ -24,6 +24,7 @@ class Creation {
 
   absl::StatusOr<std::vector<Link>> Run() {
     absl::Status status = Survey();
+    if (status.ok() && options_.discarded_at != 0) return SaveDiscarded();
     for (Link& link : links_) {
       if (status.ok() && link.partial) status = Resume(&link);
     }
@@ -89,6 +90,10 @@ class Creation {
 
   // Whether new segments can be added to the link's chain.
   absl::Status CheckFormat(const Link& link) const {
+    if (link.manifest.discarded()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("backup ", link.timestamp, " has discarded keys"));
+    }
     if (link.chain == 0) {
       return absl::FailedPreconditionError(
           absl::StrCat("backup ", link.timestamp, " has the layout of an older kvctl"));
@@ -197,32 +202,61 @@ class Creation {
     }
   }
 
-  absl::Status Make(uint64_t after) {
-    auto now = Pin(after);
-    auto timestamp = now.ok() ? ChooseTimestamp(*now) : now;
-    if (!timestamp.ok()) return timestamp.status();
+  Manifest NewManifest(uint64_t after, uint64_t timestamp) const {
     Manifest manifest;
     manifest.set_format(kFormat);
     if (after == 0) manifest.add_hashes();
     manifest.set_cluster_id(cluster_);
     manifest.set_pin(pin_);
     manifest.set_after(after);
-    manifest.set_timestamp(*timestamp);
+    manifest.set_timestamp(timestamp);
+    return manifest;
+  }
+
+  absl::StatusOr<Link> Begin(Manifest manifest) {
+    const bool full = manifest.after() == 0;
+    auto parts = LocateParts(stores_);
+    if (!parts.ok()) return parts.status();
+    for (uint32_t i = 0; full && i < parts->size(); ++i) {
+      v1::KeyRange& range = (*manifest.mutable_unread())[i];
+      range.set_start((*parts)[i].start());
+      range.set_end((*parts)[i].end());
+    }
+    return BeginLink(options_.archive, full ? manifest.timestamp() : NewestComplete()->chain,
+                     manifest);
+  }
+
+  // These keys are no part of the cluster's history, and its users and settings are the primary's.
+  absl::StatusOr<std::vector<Link>> SaveDiscarded() {
+    if (!links_.empty()) {
+      return absl::FailedPreconditionError(
+          options_.directory + " holds backups already: --discarded needs another directory");
+    }
+    Manifest manifest = NewManifest(0, options_.discarded_at);
+    manifest.set_discarded(true);
+    auto link = Begin(std::move(manifest));
+    if (!link.ok()) return link.status();
+    auto pin = [this] { Pin(options_.discarded_at - 1).IgnoreError(); };
+    pin();
+    absl::Status status = CopyRows(stores_, options_, pin, &*link);
+    status.Update(status.ok() ? CompleteLink(&*link) : DiscardLink(*link));
+    PinHistory(stores_, pin_, 0, 0).IgnoreError();
+    if (!status.ok()) return status;
+    return std::vector{*link};
+  }
+
+  absl::Status Make(uint64_t after) {
+    auto now = Pin(after);
+    auto timestamp = now.ok() ? ChooseTimestamp(*now) : now;
+    if (!timestamp.ok()) return timestamp.status();
+    Manifest manifest = NewManifest(after, *timestamp);
     absl::Status fetched = RecordHistory(&manifest);
     if (fetched.ok()) fetched = FetchRecords(stores_, &manifest);
     // No file has the pin's name yet, so each refused attempt would leave another pin.
     if (absl::IsFailedPrecondition(fetched) && links_.empty())
       PinHistory(stores_, pin_, 0, 0).IgnoreError();
     if (!fetched.ok()) return fetched;
-    auto parts = LocateParts(stores_);
-    if (!parts.ok()) return parts.status();
-    for (uint32_t i = 0; after == 0 && i < parts->size(); ++i) {
-      v1::KeyRange& range = (*manifest.mutable_unread())[i];
-      range.set_start((*parts)[i].start());
-      range.set_end((*parts)[i].end());
-    }
-    auto link =
-        BeginLink(options_.archive, after == 0 ? *timestamp : NewestComplete()->chain, manifest);
+    auto link = Begin(std::move(manifest));
     if (!link.ok()) return link.status();
     absl::Status filled = Fill(&*link);
     absl::Status removed = absl::IsOutOfRange(filled) ? DiscardLink(*link) : absl::OkStatus();

@@ -18,7 +18,8 @@ struct CreateOptions {
   std::string directory;
   Archive archive;  // of that directory; with a key, new backups are encrypted
   bool full = false;
-  uint64_t keep_history_s = 0;                   // for the next incremental backup
+  uint64_t discarded_at = 0;    // not 0: backs up these discarded keys, into an empty directory
+  uint64_t keep_history_s = 0;  // for the next incremental backup
   std::function<void(const std::string&)> note;  // tells why a backup is full, or resumed
   std::function<void(uint64_t rows, uint64_t bytes)> progress;
   // Connects anew, to these addresses before the user's own. Thread-safe.

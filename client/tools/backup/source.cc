@@ -148,6 +148,7 @@ absl::Status FetchKeys(AnyStore* stores, const Manifest& manifest, const KeyRang
   request.mutable_read()->set_timestamp(manifest.timestamp());
   request.set_page_bytes(page_bytes != 0 ? page_bytes : PageBytes());
   request.set_own_keys(true);
+  request.set_discarded(manifest.discarded());
   Rows rows;
   auto on_page = [&](v1::ScanResponse& page) -> absl::StatusOr<Progress> {
     if (!page.rows().empty())
