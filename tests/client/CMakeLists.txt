@@ -1,5 +1,5 @@
 kvd_test_program(client_tests)
-kvd_test(client_test SRCS range_cache_test.cc session_recipes_test.cc session_routing_test.cc session_token_test.cc session_window_test.cc steady_reads_test.cc DEPS kvd_client_lib_session)
+kvd_test(client_test SRCS range_cache_test.cc session_failover_test.cc session_recipes_test.cc session_routing_test.cc session_token_test.cc session_window_test.cc steady_reads_test.cc DEPS kvd_client_lib_session)
 kvd_test(transaction_keys_test SRCS transaction_keys_test.cc transaction_ttl_test.cc DEPS kvd_client)
 kvd_test(tuple_test SRCS tuple_test.cc DEPS kvd_client kvd_client_kvctl_kv kvd_client_kvctl_text)
 kvd_test(mirror_state_test SRCS mirror_state_test.cc DEPS kvd_client)

@@ -20,4 +20,12 @@ STANDBY_MUTANTS = [
     ("standby: a repeated copy keeps the history with its gap",
      "server/controller/standby/replicator.cc",
      "record->round().snapshot() || !record->promotable()", "!record->promotable()"),
+    ("standby: a discard saves no keys", "server/controller/standby/key_saver.cc",
+     "if (window_s == 0 || !DiscardsWrites(record, kept))", "if (true)"),
+    ("standby: the safe point passes the saved keys", "server/controller/standby/standby_rules.cc",
+     "pin = std::min(pin, saved.timestamp() - 1);", "(void)saved;"),
+    ("standby: exchanged addresses are accepted", "server/controller/standby/follow_planner.cc",
+     "if (!older.empty()) {", "if (false) {"),
+    ("standby: a primary ignores its successor", "server/controller/standby/takeovers.cc",
+     "if (!notice.replaces() || IsForgotten(*record, notice))", "if (true)"),
 ]

@@ -2,8 +2,8 @@
 import json
 import unittest
 
-from releases import MixedStores, await_version, etcd_keys
-from stores import until
+from releases import MixedStores, await_version, etcd_keys, programs
+from stores import Cluster, until
 
 HOUR_MS = 3_600_000
 
@@ -60,3 +60,19 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(cluster.json("collection", "verify", "users")[0]["records"], self.rounds)
         self.assertEqual(len(etcd_keys(cluster)), self.rounds)
         self.assertIn("users/", cluster.ctl("quota", "list"))
+
+
+class ReleasedPrimary(unittest.TestCase):
+    def test_a_new_standby_takes_over(self):
+        primary = self.enterContext(Cluster(1, binaries=programs("5477642")))
+        standby = self.enterContext(Cluster(1))
+        primary.ctl("put", "order/1", "paid")
+        standby.ctl("put", "draft", "unsent")
+        standby.ctl("standby", "follow", primary.address(), "--discard")
+        until(lambda: standby.json("standby", "status")[0]["promotable"])
+        primary.ctl("put", "order/2", "paid")
+        standby.ctl("standby", "promote", "--planned")
+        self.assertEqual([row["key"] for row in standby.json("scan")], ["order/1", "order/2"])
+        self.assertIn("read-only", primary.ctl("put", "order/3", "paid", code=5))
+        saved = standby.json("standby", "status")[0]["discarded"][0]["timestamp"]
+        self.assertIn("unsent", standby.ctl("export", "-", "--discarded", saved))

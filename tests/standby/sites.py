@@ -1,6 +1,8 @@
 """Clusters that follow each other."""
 import signal
 
+from link import Link
+from rpc import Caller
 from stores import until
 from targets import Stores
 
@@ -49,3 +51,24 @@ class Site(Stores):
 
     def troubles(self):
         return {one["name"] for one in self.health()["troubles"]}
+
+
+class DistantStores(Stores):
+    """Each store advertises a relay, so other stores and clients reach it over a link."""
+
+    def __init__(self, size, *flags, round_trip_ms=10, rate=0):
+        super().__init__(size, *flags)
+        self.shape, self.links = (round_trip_ms, rate), {}
+
+    def kvd(self, n):
+        if n not in self.links:
+            self.links[n] = Link(self, *self.shape, ports=[self.port(n)])
+        return [*super().kvd(n), "--advertise", self.links[n].addresses]
+
+    def carried(self):
+        return sum(sum(link.carried()) for link in self.links.values())
+
+    def terms(self):
+        """The term of each group at each store."""
+        return {(n, group.group_id): group.term for n in self.processes
+                for group in Caller(self.address(n)).call("Cluster.Status").groups}

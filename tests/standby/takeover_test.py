@@ -75,6 +75,36 @@ class Takeover(unittest.TestCase):
                       standby.refusal("standby", "follow", primary.addresses(), "--discard"))
         primary.follow(standby, "--discard")
         self.assertEqual(primary.json("scan"), standby.json("scan"))
+        saved = primary.role()["discarded"][0]["timestamp"]
+        self.assertIn("no complete backup", primary.refusal(
+            "backup", "create", primary.home / "saved", "--discarded", saved))
+        primary.ctl("export", primary.home / "saved.json", "--discarded", saved)
+        standby.ctl("import", primary.home / "saved.json")
+        self.assertEqual(standby.ctl("get", "order/2"), "only here")
+
+    def test_all_discarded_keys_can_be_restored(self):
+        primary, empty = self.primary, self.enterContext(Site(1))
+        primary.ctl("put", "session", "open", "--ttl-ms", 3_600_000)
+        primary.ctl("import", "-", "--format", "csv", "--prefix", "prices/",
+                    text="item,price\ntea,3\n")
+        Caller(primary.address(("etcd", 1))).call("KV.Put", key=b"pod", value=b"running")
+        keys = primary.ctl("scan")
+        words = ["standby", "follow", empty.addresses(), "--discard"]
+        self.assertIn("recoverable for 3600 s", primary.ctl(*words, "--dry-run"))
+        primary.follow(empty, "--discard", "--discard-cluster", cluster_id(primary))
+        self.assertEqual(primary.ctl("scan"), empty.ctl("scan"))
+        primary.stop(1)
+        primary.start(1)
+        primary.ctl("standby", "promote")
+        saved = primary.role()["discarded"][0]["timestamp"]
+        self.assertIn("keeps no discarded keys", primary.refusal("export", "-", "--discarded", 5))
+        primary.ctl("backup", "create", primary.home / "saved", "--discarded", saved)
+        primary.ctl("restore", primary.home / "saved", "--replace")
+        self.assertEqual(primary.ctl("scan"), keys)
+        self.assertRegex(primary.ctl("ttl", "get", "session"), "^(59m|1h|3[56])")
+        self.assertIn("3", primary.ctl("sql", "SELECT sum(price) FROM prices"))
+        pods = Caller(primary.address(("etcd", 1))).call("KV.Range", key=b"pod").kvs
+        self.assertEqual([pod.value for pod in pods], [b"running"])
 
     def promote_on_a_terminal(self, answer):
         keyboard, terminal = pty.openpty()

@@ -16,6 +16,8 @@ def catch_up(world):
     world.shell.run("await '[ \"$(at_standby kvctl get private/clock 2>/dev/null)\" = "
                     "\"$(kvctl get private/clock)\" ]'")
     require_equal(rows(world, "at_standby"), rows(world, ""), "the standby's keys")
+    both = 'KVCTL_CONNECT="$(at_standby printenv KVCTL_CONNECT),$KVCTL_CONNECT"'
+    world.shell.run(f"{both} kvctl put private/clock {world.name('tick')}")
 
 
 @step("standby follow, standby status, Standby.ChangeStandby, Standby.GetStandby", 2)
@@ -31,7 +33,7 @@ def compare_standby(world, confirm=True):
 
 @step("standby promote, standby forget", forget=FLAG)
 def promote_standby(world, forget):
-    """The standby's next follow discards its write."""
+    """The standby's next follow discards its write, and keeps it recoverable."""
     compare_standby(world)
     world.shell.run("at_standby kvctl standby promote")
     require_equal(rows(world, "at_standby"), rows(world, ""), "the promoted cluster's keys")
@@ -40,4 +42,8 @@ def promote_standby(world, forget):
     require_equal(plan.out.startswith("would discard"), True, "the plan of a follow")
     for standby in world.json("standby", "status")[0]["standbys"] if forget else []:
         world.kvctl("standby", "forget", standby["cluster_id"])
+    world.shell.run("at_standby kvctl setting set undo-window-s 3600")
     compare_standby(world, confirm=False)
+    saved = "$(at_standby kvctl -o json standby status | jq -r '.discarded[-1].timestamp')"
+    exported = world.shell.run(f'at_standby kvctl export - --format raw --discarded "{saved}"')
+    require_equal("a/tail\tdiscarded" in exported.out.splitlines(), True, "the discarded key")

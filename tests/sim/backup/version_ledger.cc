@@ -32,6 +32,12 @@ void VersionLedger::CopyAll(NodeStore& store) {
   }
 }
 
+void VersionLedger::CopyLed(NodeStore& store) {
+  for (const auto& [id, local] : store.node().groups().all()) {
+    if (id != shardctrler::kControllerGroup && local.group->ready()) Copy(*local.group);
+  }
+}
+
 bool VersionLedger::Copy(shard::DataGroup& group) {
   // Null unless the engine holds exactly the applied state.
   if (group.empty_ranges() == nullptr) return false;

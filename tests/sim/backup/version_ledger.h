@@ -22,6 +22,8 @@ class VersionLedger {
   void Follow(NodeStore& store);
   // Copies all versions of a running store.
   void CopyAll(NodeStore& store);
+  // The same for the groups that it leads.
+  void CopyLed(NodeStore& store);
 
   const Versions& versions() const { return versions_; }
 

@@ -13,8 +13,13 @@ Site::Site(const WorldOptions& options, StandbyReport* report)
     : random_(options.seed ^ 0x517e),
       world_(options),
       traffic_(&world_, options.stores, options.seed, report),
-      bulk_(&world_, &world_.report(), options.seed ^ 0xb01c, options.stores) {
-  world_.after_turn = [this](NodeStore& store) { ledger_.Follow(store); };
+      bulk_(&world_, &world_.report(), options.seed ^ 0xb01c, options.stores),
+      discards_(&world_, report),
+      stores_(options.stores) {
+  world_.after_turn = [this](NodeStore& store) {
+    ledger_.Follow(store);
+    discards_.Follow(store);
+  };
 }
 
 void Site::Connect(Site* other, Duration delay) {

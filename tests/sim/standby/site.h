@@ -3,6 +3,7 @@
 
 #include "kvd/v1/standby.pb.h"
 #include "tests/sim/backup/version_ledger.h"
+#include "tests/sim/standby/discard_audit.h"
 #include "tests/sim/standby/standby_traffic.h"
 
 namespace kvd::sim {
@@ -31,6 +32,7 @@ class Site {
   void Settle(bool verify);
   // Waits until all keys with a TTL have expired. Requires: the cluster is a settled primary.
   void AwaitExpiries();
+  void CheckDiscards() { discards_.Check(stores_); }
   // The versions that the cluster stores now.
   VersionLedger Stored();
   // The versions that it has stored since the last call.
@@ -53,6 +55,8 @@ class Site {
   BulkWork bulk_;
   const bool bulk_changes_ = random_.Chance(0.35);
   VersionLedger ledger_;
+  DiscardAudit discards_;
+  const int stores_;
   uint64_t period_ = 0;  // numbers the periods
 };
 

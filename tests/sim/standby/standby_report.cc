@@ -15,6 +15,7 @@ constexpr const char* kStandbyEventNames[] = {
     "pairs of primaries",
     "exchanged addresses",
     "lost writes",
+    "saved keys",
     "rollbacks",
     "repeated copies",
     "reads of a standby",

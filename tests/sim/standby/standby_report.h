@@ -19,6 +19,7 @@ class StandbyReport {
     kTwoPrimaries,
     kExchangedAddresses,
     kLostWrite,  // acknowledged by a primary after the time that a forced promotion kept
+    kSavedKey,   // discarded, and read afterwards
     kRollback,   // of a former primary, without a copy of all keys
     kRepeatedCopy,
     kStandbyRead,

@@ -69,6 +69,7 @@ void StandbyRun::Run() {
   report_.Count(StandbyReport::kInheritedExpiry, history_.CountInheritedExpiries());
   for (Site* site : {primary_, standby_}) {
     site->Settle(/*verify=*/true);
+    site->CheckDiscards();
     site->world().TakeReads();
     site->world().Check();
     report_.Count(StandbyReport::kBulkChange, site->world().report().bulk_committed);

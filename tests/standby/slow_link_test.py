@@ -1,0 +1,62 @@
+"""Large values on slow links: each crosses its link about once, and causes no election."""
+import os
+import subprocess
+import unittest
+
+from rpc import Caller
+from sites import DistantStores
+from stores import until
+
+RATE = 1_000_000
+# It needs twice the timeout of an attempt, and several election timeouts.
+SIZE = 4_000_000
+
+
+class SlowLink(unittest.TestCase):
+    def value(self, cluster, size=SIZE):
+        path = cluster.home / "value"
+        path.write_bytes(os.urandom(size))
+        return path
+
+    def assert_once(self, carried, size=SIZE):
+        self.assertGreater(carried, size)
+        self.assertLess(carried, 1.5 * size)
+
+    def test_a_client_writes_reads_and_watches(self):
+        store = self.enterContext(DistantStores(1, rate=RATE))
+        link, value = store.links[1], self.value(store)
+        kvctl = [*map(str, store.kvctl()[:-1]), link.addresses]
+        before = store.now()
+        subprocess.run([*kvctl, "put", "large", "--file", value], check=True, capture_output=True)
+        self.assert_once(link.carried()[0])
+        got = subprocess.run([*kvctl, "get", "large"], check=True, capture_output=True)
+        self.assertEqual(got.stdout[:SIZE], value.read_bytes())
+        # Released clients expect the item in the first message.
+        first = Caller(store.address()).call("Kv.Pipeline", items=[{"get": {"key": b"large"}}])
+        self.assertEqual(len(first.items), 1)
+        received = link.carried()[1]
+        self.assert_once(received)
+        subprocess.run([*kvctl, "watch", "large", "--since", str(before), "--limit", "1"],
+                       check=True, capture_output=True)
+        self.assert_once(link.carried()[1] - received)
+
+    def test_an_entry_reaches_both_followers(self):
+        cluster = self.enterContext(DistantStores(3, rate=RATE))
+        cluster.ctl("setting", "set", "auto-balance", 0)
+        terms = cluster.terms()
+        cluster.ctl("put", "large", "--file", self.value(cluster))
+        until(lambda: cluster.carried() > 2 * SIZE)
+        cluster.ctl("verify")
+        self.assertEqual(cluster.terms(), terms)
+        # The client may have sent it through a follower.
+        self.assertLess(cluster.carried(), 3.5 * SIZE)
+
+    def test_a_snapshot_reaches_new_stores(self):
+        # A chunk needs more than a second.
+        cluster, size = self.enterContext(DistantStores(1, rate=200_000)), 1_000_000
+        cluster.ctl("put", "large", "--file", self.value(cluster, size))
+        before, cluster.size = cluster.carried(), 3
+        for n in (2, 3):
+            cluster.start(n)
+        cluster.settle()
+        self.assert_once((cluster.carried() - before) / 2, size)
