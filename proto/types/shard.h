@@ -65,9 +65,9 @@ struct ShardStep {
   ShardId other;
   Epoch other_epoch;
   GroupId peer;
-  Timestamp after;
+  Timestamp after;  // kCompleteImport, from cluster version 24: the floor of the source group
   Timestamp at;
-  Timestamp safe_point;  // kCompleteImport: of the group that it comes from
+  Timestamp safe_point;  // kCompleteImport, before that version: the same
   std::string rows;      // kImport: server/group/state/shard_codec.h
 
   bool operator==(const ShardStep&) const = default;

@@ -188,7 +188,8 @@ void Driver::Freeze(OperationId id, const Operation& o) {
                   ShardStep complete = StepOf(id, o, StepKind::kCompleteImport);
                   complete.epoch = o.epoch + 1;
                   complete.at = at;
-                  complete.safe_point = safe_point;
+                  const bool floor_only = state_->identity().version >= kSavedKeysClusterVersion;
+                  (floor_only ? complete.after : complete.safe_point) = safe_point;
                   Step(id, o.to, complete, [this, id](const StepAnswer&) {
                     KVD_FAULT_POINT(kCompleted);
                     Advance(id, Phase::kPublished);

@@ -17,6 +17,7 @@ class GarbageCollector final : public CommandHandler {
   void Sweep();
   // The safe point rises no higher: the controller knows of readers there. Initially unlimited.
   void SetGranted(Timestamp at) { granted_ = at; }
+  Timestamp granted() const { return granted_; }
   // Sets how long history is kept; zero restores the group's option.
   void SetRetention(Duration retention);
   // The safe point that a leader wants beyond the granted one; 0: none.

@@ -73,6 +73,11 @@ absl::Status ShardHandler::ExecuteStep(const Command& command, const EntryContex
     replica_.recent.changes().Skip(timestamp);
     replica_.row_cache.Clear();
     replica_.RaiseSafePoint(step.safe_point, timestamp, batch);
+    // A standby's floor can lie above its saved keys, which the safe point must not pass.
+    if (replica_.meta.floor < step.after && step.after < timestamp) {
+      replica_.meta.floor = step.after;
+      replica_.meta.StoreSafePoint(batch, replica_.group);
+    }
   }
   // A shard that is recreated after the loss of its data has no earlier history.
   if (step.kind == StepKind::kInstall && step.safe_point)

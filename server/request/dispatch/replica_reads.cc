@@ -147,11 +147,14 @@ absl::StatusOr<KeyRange> FillScan(const v1::ScanRequest& request, const Route& r
   return all;
 }
 
-absl::Status CheckDiscardedScan(const v1::ScanRequest& request, const shard::GroupMeta& meta) {
+absl::Status CheckDiscardedScan(const v1::ScanRequest& request, shard::DataGroup& group) {
   if (!request.discarded()) return absl::OkStatus();
   if (request.reverse() || request.read().timestamp() == 0)
     return absl::InvalidArgumentError("discarded: needs read.timestamp, and excludes reverse");
-  if (Timestamp(request.read().timestamp()) > meta.safe_point) return absl::OkStatus();
+  // A shard may have come from a group with a higher safe point, but none is above the granted one.
+  if (Timestamp(request.read().timestamp()) >
+      std::max(group.meta().safe_point, group.handlers().garbage.granted()))
+    return absl::OkStatus();
   return absl::OutOfRangeError(
       "the discarded keys are no longer kept: their undo window has ended");
 }
@@ -168,7 +171,7 @@ absl::Status ReadScan(const RequestItem& item, const Route& route, Timestamp at,
   if (shard != nullptr && !Attempt::IsAgain() && !request.header().unsampled())
     route.here->NoteRead(*shard, std::max(first, shard->range.start));
   if (request.discarded()) at = Timestamp(request.read().timestamp());
-  if (absl::Status kept = CheckDiscardedScan(request, route.here->meta()); !kept.ok()) return kept;
+  if (absl::Status kept = CheckDiscardedScan(request, *route.here); !kept.ok()) return kept;
   // Between pages the history may have been given up.
   if (at < route.here->meta().floor && !request.discarded()) {
     return HistoryDiscardedError(at, route.here->meta().floor,
