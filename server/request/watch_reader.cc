@@ -65,6 +65,18 @@ void WatchReader::Finish(absl::StatusOr<v1::WatchResponse> page) {
   if (told != nullptr) told(std::move(page));
 }
 
+void WatchReader::FinishReplaced() {
+  const v1::ClusterRole& role = dispatcher_->role();
+  if (role.kind() != v1::ClusterRole::REPLACED && role.kind() != v1::ClusterRole::STANDBY) {
+    return Finish(WithReason(
+        absl::FailedPreconditionError(
+            "this cluster has been replaced, and follows its successor: see kvctl status"),
+        ErrorReason::kReplaced));
+  }
+  Finish(shard::ReplacedError(ClusterId(role.peer_cluster_id()),
+                              absl::StrJoin(role.peer_addresses(), ",")));
+}
+
 std::optional<std::string> WatchReader::FirstGap(bool* overlap) const {
   std::vector<const KeyRange*> served;
   for (const auto& [group, part] : parts_) {
@@ -106,8 +118,7 @@ void WatchReader::GoOn() {
   // The watch has delivered all changes that a replaced cluster will ever have.
   if (const v1::ClusterRole& role = dispatcher_->role();
       begun_ && role.last_timestamp() != 0 && told_.resolved().value() >= role.last_timestamp()) {
-    return Finish(shard::ReplacedError(ClusterId(role.peer_cluster_id()),
-                                       absl::StrJoin(role.peer_addresses(), ",")));
+    return FinishReplaced();
   }
   if (!covered_) {
     bool overlap = false;
@@ -199,6 +210,7 @@ void WatchReader::OnDiscovered(const std::string& key, const ResponseItem& answe
   if (!status.ok()) return StartOver(status);
   const v1::ChangesResponse& changes = answer.changes();
   GroupId group(changes.header().group_id());
+  if (!changes.header().read_only()) before_following_.insert(group);
   Part part;
   part.key = key;
   part.shards = changes.shards();
@@ -239,8 +251,12 @@ void WatchReader::OnAnswer(GroupId group, uint64_t number, ResponseItem answer) 
   absl::Status status = service::ErrorOf(answer);
   if (!status.ok()) return StartOver(status);
   v1::ChangesResponse& changes = *answer.mutable_changes();
+  // The store may never have seen the cluster as replaced. The successor would refuse the tokens of
+  // the changes that this cluster copies from it.
+  if (changes.header().read_only() && before_following_.contains(group)) return FinishReplaced();
   bool same = changes.shards() == part.shards && GroupId(changes.header().group_id()) == group;
   if (!same) return StartOver(absl::UnavailableError("shards of the range are moving"));
+  if (!changes.header().read_only()) before_following_.insert(group);
   failing_since_.reset();
   searching_ = searching_ || changes.searching();
   for (v1::WatchEvent& event : *changes.mutable_events()) {

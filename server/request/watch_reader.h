@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,6 +74,7 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   std::optional<ChangePoint> TakeTimestamp(Timestamp at, const ChangePoint& upto, size_t bytes_max,
                                            Events* page);
   void Finish(absl::StatusOr<v1::WatchResponse> page);
+  void FinishReplaced();
   // Begins anew from where the client is, unless it has not got on for long.
   void StartOver(const absl::Status& why);
 
@@ -86,6 +88,8 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   ChangePoint told_;        // the client has everything before
   bool begun_ = false;      // and the client was told
   bool searching_ = false;  // see WatchResponse.searching
+  std::set<GroupId>
+      before_following_;  // have responded without StandbyState::FollowsWithoutDiscard
   Page page_;
   MonotonicTime asked_at_ = kLongAgo;           // when the client was ready for the next message
   std::optional<MonotonicTime> failing_since_;  // the first error since the last response

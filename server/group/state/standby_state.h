@@ -60,6 +60,11 @@ struct StandbyState {
   bool writable() const { return role.mode == ClusterRole::Mode::kPrimary; }
   bool is_standby() const { return role.mode == ClusterRole::Mode::kStandby; }
   bool has_copy() const { return !is_standby() || role.replicated != kNothingReplicated; }
+  // Whether the cluster follows another one that has all of its own writes, as after a planned
+  // promotion.
+  bool FollowsWithoutDiscard() const {
+    return role.follows && (discarded.empty() || discarded.back().upto < fenced_at);
+  }
   // OK, or the error for a client's write.
   absl::Status CheckWritable() const;
   // OK, or the error for a read of the present.

@@ -239,6 +239,14 @@ void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse
   }
   if (poll->request.watch_id() == 0) searches_.Remove(poll->owner);
   poll->timer.reset();
+  if (answer.ok()) {
+    const shard::DataGroup* here = router_->To(poll->group).here;
+    if (here == nullptr) {
+      answer = NotLeading(poll->group);
+    } else if (here->meta().standby.FollowsWithoutDiscard()) {
+      answer->mutable_header()->set_read_only(true);
+    }
+  }
   std::exchange(poll->done, nullptr)(std::move(answer));
 }
 
