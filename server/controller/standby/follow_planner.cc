@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/foundation/names/host_port.h"
 #include "proto/types/error.h"
 #include "proto/types/timestamp_text.h"
@@ -50,6 +51,13 @@ absl::Status OwnStandbyError(const std::string& address) {
       "the cluster at ", address,
       " is a standby of this one; nothing was changed. To exchange the roles, first run "
       "kvctl standby promote --planned there"));
+}
+
+absl::Status ReplacedPrimaryError(const std::string& address, const v1::ClusterRole& role) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the cluster at ", address, " has been replaced by cluster ", role.peer_cluster_id(),
+      "; nothing was changed. To follow that one: kvctl standby follow ",
+      absl::StrJoin(role.peer_addresses(), ",")));
 }
 
 absl::Status PlannerStoppedError() {
@@ -110,6 +118,9 @@ void FollowPlanner::OnProbed(Planning planning, const StandbyOffer& offer) {
   *source->mutable_history() = offer.history();
   plan.same = IsFollowing(record) && !record.has_intent() &&
               record.source().primary().nonce() == offer.history().nonce();
+  if (!plan.same && offer.role().kind() == v1::ClusterRole::REPLACED &&
+      offer.superior().nonce() != context_.cluster->identity().birth)
+    return planning.done(ReplacedPrimaryError(request.addresses(planning.address), offer.role()));
   plan.discards = !plan.same && DiscardsWrites(record, plan.intent.common());
   if (!plan.discards) return planning.done(std::move(plan));
   // The operator's confirmation needs no readable data.
@@ -148,7 +159,11 @@ std::string FollowPlanner::WhyPrimaryIsOlder(uint64_t nonce) const {
   if (record.has_only_copy() && nonce == record.source().primary().nonce())
     return "the primary has lost writes that this standby has";
   const internal::v1::Takeover& former = record.former_primary();
-  return former.replaces() && nonce == former.peer().nonce()
+  const bool has_returned = nonce == record.successor().peer().nonce() ||
+                            std::ranges::any_of(record.followers(), [nonce](const auto& one) {
+                              return one.nonce() == nonce && one.expected_until() == 0;
+                            });
+  return former.replaces() && nonce == former.peer().nonce() && !has_returned
              ? "that cluster is the former primary, which this cluster has replaced"
              : "";
 }

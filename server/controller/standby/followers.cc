@@ -32,19 +32,6 @@ std::string WhyNoOffer(const StandbyContext& context) {
   return context.facts().recovering ? "has a group that awaits its recovery" : "";
 }
 
-absl::Status UpdateFence(const OfferRequest& request, const ClusterFacts& facts,
-                         StandbyFollower* follower, StandbyRecord* record) {
-  const bool is_new = request.attempt() > follower->attempt();
-  const bool fenced = record->fenced_for() == request.nonce();
-  if (request.attempt() < follower->attempt()) return absl::OkStatus();
-  follower->set_attempt(request.attempt());
-  if (!request.fence()) return fenced ? Promote(facts, /*forced=*/false, record) : absl::OkStatus();
-  if (!is_new || !IsSettledPrimary(*record)) return absl::OkStatus();
-  BeginFence(facts, record);
-  record->set_fenced_for(request.nonce());
-  return absl::OkStatus();
-}
-
 // A pin that lags keeps more history, and saves a log entry for each round.
 void UpdatePin(uint64_t pin, const ClusterFacts& facts, StandbyFollower* follower) {
   const uint64_t step = TimestampFromMillis(2'000).value();

@@ -241,6 +241,19 @@ absl::Status AcceptSuccessor(const ClusterFacts& facts, const internal::v1::Take
   return absl::OkStatus();
 }
 
+absl::Status UpdateFence(const internal::v1::OfferRequest& request, const ClusterFacts& facts,
+                         internal::v1::StandbyFollower* follower, StandbyRecord* record) {
+  const bool is_new = request.attempt() > follower->attempt();
+  const bool fenced = record->fenced_for() == request.nonce();
+  if (request.attempt() < follower->attempt()) return absl::OkStatus();
+  follower->set_attempt(request.attempt());
+  if (!request.fence()) return fenced ? Promote(facts, /*forced=*/false, record) : absl::OkStatus();
+  if (!is_new || !IsSettledPrimary(*record)) return absl::OkStatus();
+  BeginFence(facts, record);
+  record->set_fenced_for(request.nonce());
+  return absl::OkStatus();
+}
+
 void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyRecord* record) {
   record->set_refusal(reason);
   record->clear_intent();

@@ -47,6 +47,9 @@ absl::Status NameSuccessor(const ClusterFacts& facts, StandbyRecord* record);
 // promotion.
 absl::Status AcceptSuccessor(const ClusterFacts& facts, const internal::v1::Takeover& successor,
                              StandbyRecord* record);
+// Begins or aborts the follower's planned promotion, as its request says.
+absl::Status UpdateFence(const internal::v1::OfferRequest& request, const ClusterFacts& facts,
+                         internal::v1::StandbyFollower* follower, StandbyRecord* record);
 // For a follow that cannot be carried out.
 void GiveUpIntent(const ClusterFacts& facts, const std::string& reason, StandbyRecord* record);
 

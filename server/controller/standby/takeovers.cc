@@ -28,12 +28,15 @@ bool IsForgotten(const StandbyRecord& record, const Takeover& notice) {
 
 void Takeovers::Tick() {
   const StandbyRecord& record = context_.record();
+  // These promotions are no longer rivals of this cluster's next one.
+  if (record.role().follows()) received_.clear();
   const Takeover& notified = record.notified();
   if (sending_ || context_.loop->Now() < next_notice_ || notified.peer().addresses().empty() ||
       record.role().mode() != GroupRole::PRIMARY)
     return;
   internal::v1::OfferRequest request;
   request.set_probe(true);
+  request.set_attempt(record.attempt());
   *request.mutable_notice() = notified;
   request.mutable_notice()->mutable_peer()->Clear();
   AddOwnAddresses(context_, request.mutable_notice()->mutable_peer()->mutable_addresses());
@@ -83,7 +86,12 @@ void Takeovers::Receive(const internal::v1::OfferRequest& request, const OfferDo
   notice.mutable_peer()->set_cluster_id(request.cluster_id());
   notice.mutable_peer()->set_nonce(request.nonce());
   received_[request.nonce()] = {notice, context_.loop->Now()};
-  auto change = [&context = context_, notice](StandbyRecord* record) {
+  auto change = [&context = context_, notice, request](StandbyRecord* record) {
+    // A forced promotion without a successor aborts a planned one that it has overtaken.
+    for (internal::v1::StandbyFollower& follower : *record->mutable_followers()) {
+      if (follower.nonce() == request.nonce() && notice.forced() && !notice.replaces())
+        return UpdateFence(request, context.facts(), &follower, record);
+    }
     if (!notice.replaces() || IsForgotten(*record, notice)) return absl::OkStatus();
     return AcceptSuccessor(context.facts(), notice, record);
   };
