@@ -7,6 +7,7 @@
 #include "proto/foundation/base/budget.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/crc32c.h"
+#include "server/group/etcd/stamp.h"
 #include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::backup {
@@ -49,12 +50,17 @@ absl::Status PageDecoder::Add(const internal::v1::VersionPage& page) {
   return absl::OkStatus();
 }
 
-absl::Status PageDecoder::Save(const internal::v1::VersionPage& page) {
-  auto take = [this](const shard::ShardRow& row) {
+absl::Status PageDecoder::Save(const internal::v1::VersionPage& page,
+                               const etcd::LeaseTtls& leases) {
+  auto take = [this, &leases](const shard::ShardRow& row) {
     if (row.version.empty()) return true;
     if (!IsIntactRow(row)) return false;
+    const storage::Version version = *storage::DecodeVersion(row.version);
+    const int64_t id = etcd::Stamp::Decode(version.stamp).lease;
+    const auto lease = std::ranges::lower_bound(leases, std::pair(id, INT64_MIN));
+    const int64_t ttl_s = lease != leases.end() && lease->first == id ? lease->second : 0;
     AddRow(
-        {row.key, at_, storage::EncodeSaved(row.timestamp, *storage::DecodeVersion(row.version))});
+        {row.key, at_, storage::EncodeSaved(row.timestamp, static_cast<uint64_t>(ttl_s), version)});
     bytes_ += row.key.size() + row.version.size();
     return true;
   };

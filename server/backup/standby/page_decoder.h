@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/cluster/standby/spans.h"
+#include "server/group/etcd/lease_buckets.h"
 #include "server/group/state/shard_codec.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
@@ -22,7 +23,7 @@ class PageDecoder {
   absl::Status Add(const internal::v1::VersionPage& page);
 
   // Instead of Add: takes a snapshot page of the group's own keys, and saves its versions at `at`.
-  absl::Status Save(const internal::v1::VersionPage& page);
+  absl::Status Save(const internal::v1::VersionPage& page, const etcd::LeaseTtls& leases);
 
   // Each fits a log entry.
   std::vector<std::string> TakeChunks() { return std::move(chunks_); }

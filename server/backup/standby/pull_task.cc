@@ -84,6 +84,7 @@ absl::StatusOr<bool> PullTask::Advance() {
   if (!outcome.ok()) return outcome.status();
   response_ = *std::move(outcome);
   remaining_ = RemainingSpansOf(response_);
+  if (saves()) own_leases_ = etcd::TtlsOf((*group)->meta().etcd);
   if (request_.versions().snapshot() && !saves()) {
     if (absl::Status opened = OpenLocalView(**group); !opened.ok()) return opened;
   }
@@ -137,7 +138,7 @@ absl::StatusOr<uint64_t> PullTask::Step() {
   PageDecoder decoder(local ? &*local : nullptr, written_upto());
   absl::Status status;
   for (const internal::v1::VersionPage& page : response_.pages())
-    status.Update(saves() ? decoder.Save(page) : decoder.Add(page));
+    status.Update(saves() ? decoder.Save(page, own_leases_) : decoder.Add(page));
   if (view_) view_->state = nullptr;
   if (!status.ok()) return status;
   chunks_ = decoder.TakeChunks();

@@ -64,6 +64,7 @@ class PullTask : public Task {
   // The input and the output of a step.
   TaskResult response_;
   std::optional<ReplicaView> view_;
+  etcd::LeaseTtls own_leases_;
   std::vector<std::string> chunks_;
   node::Spans remaining_;
   uint64_t bytes_ = 0;

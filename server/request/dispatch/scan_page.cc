@@ -7,6 +7,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/attempt.h"
 #include "server/request/etcd/etcd_lease_note.h"
+#include "server/storage/mvcc/saved_version.h"
 
 namespace kvd::service {
 namespace {
@@ -151,6 +152,9 @@ class PageFiller {
       ToVersion(timestamp, version, request_.keys_only(), out->mutable_version());
       if (request_.own_keys() && source_.etcd != nullptr)
         NoteEtcdLease(*source_.etcd, version, out->mutable_version());
+      if (request_.discarded() && out->version().has_etcd_lease())
+        out->mutable_version()->mutable_etcd_lease()->set_ttl_s(
+            static_cast<int64_t>(storage::SavedLeaseTtl(version)));
       bytes_ += key.size() + value_bytes + 16;
       message_bytes_ += row_bytes;
     }
