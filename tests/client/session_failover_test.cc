@@ -47,8 +47,7 @@ class TwoClusters : public testing::Test, public Network {
     b_.role.set_succeeds(succeeds);
     b_.role.set_forced(forced);
   }
-  void Connect(ClusterId fixed = {}) {
-    const std::vector<std::string> addresses = {"b:1", "a:1"};
+  void Connect(ClusterId fixed = {}, const std::vector<std::string>& addresses = {"b:1", "a:1"}) {
     choice_ = std::make_shared<ClusterChoice>(addresses, fixed);
     session_.emplace(&loop_, this,
                      SessionOptions{.addresses = addresses, .cluster = fixed, .choice = choice_});
@@ -97,7 +96,7 @@ class TwoClusters : public testing::Test, public Network {
     const Role::Kind kind = site.groups.value_or(site.role.kind());
     if (item.has_locate()) {
       *out.mutable_locate()->mutable_role() = site.role;
-      out.mutable_locate()->add_store_addresses(site.id == 1 ? "a:1" : "b:1");
+      out.mutable_locate()->add_store_addresses(site.id == 2 ? "b:1" : "a:1");
     } else if (item.has_get() && kind != Role::REPLACED) {
       out.mutable_get();
     } else if (kind != Role::PRIMARY) {
@@ -199,6 +198,15 @@ TEST_F(TwoClusters, NoClientUsesADrill) {
   EXPECT_TRUE(b_.writers.empty());
   // After a disaster the former primary has never responded.
   b_.role.set_beside_peer(false);
+  EXPECT_EQ(Put().value(), 2u);
+}
+
+TEST_F(TwoClusters, NoClientUsesAnEmptyClusterAtThePrimarysAddress) {
+  a_.id = 3;
+  a_.role.clear_standby_ids();
+  Connect({}, {"a:1", "b:1"});
+  EXPECT_THAT(Put().status().message(), testing::HasSubstr("cluster 1 does not respond at a:1"));
+  b_.role.set_kind(Role::PRIMARY);
   EXPECT_EQ(Put().value(), 2u);
 }
 

@@ -1,6 +1,7 @@
 #include "client/lib/session/cluster_choice.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/status_message.h"
@@ -15,6 +16,18 @@ using Cluster = std::pair<ClusterId, Role>;
 template <class List>
 bool Lists(const List& list, const std::string& address) {
   return std::ranges::find(list, address) != list.end();
+}
+
+bool IsAlone(const Role& role) { return role.kind() == Role::PRIMARY && !HasRelatives(role); }
+
+// Whether a new cluster has taken the address of another one's peer, as after the loss of its
+// disks.
+bool IsImpostor(const std::string& address, const v1::LocateResponse& located,
+                const Survey& survey) {
+  return IsAlone(located.role()) && std::ranges::any_of(survey, [&](const auto& other) {
+           return other.second.ok() && Lists(other.second->role().peer_addresses(), address) &&
+                  other.second->role().peer_cluster_id() != located.header().cluster_id();
+         });
 }
 
 bool Names(const Role& role, ClusterId peer) { return role.peer_cluster_id() == peer.value(); }
@@ -101,16 +114,23 @@ bool ClusterChoice::IsConclusive(const absl::StatusOr<v1::LocateResponse>& outco
   // A wrong password would fail at each address, and a standby has the same users.
   if (!outcome.ok()) return absl::IsUnauthenticated(outcome.status()) && !binding_.cluster;
   if (binding_.cluster && binding_.cluster.value() != outcome->header().cluster_id()) return false;
-  if (!outcome->has_role() ||
-      (outcome->role().kind() == Role::PRIMARY && !HasRelatives(outcome->role())))
+  if (!outcome->has_role()) return !binding_.several;
+  // Other names of its stores are harmless, but further addresses must belong to another cluster.
+  if (IsAlone(outcome->role()) &&
+      std::cmp_greater_equal(outcome->store_addresses_size(), configured_.size()))
     return !binding_.several;
   return std::ranges::all_of(configured_, [&outcome](const std::string& address) {
     return Lists(outcome->store_addresses(), address);
   });
 }
 
-void ClusterChoice::Take(const Survey& survey) {
+void ClusterChoice::Take(Survey survey) {
   MutexLock lock(&mutex_);
+  if (!binding_.cluster) {
+    std::erase_if(survey, [all = survey](const auto& one) {
+      return one.second.ok() && IsImpostor(one.first, *one.second, all);
+    });
+  }
   const Roles roles = NoteResponses(survey);
   Binding next = binding_;
   if (!next.cluster) {

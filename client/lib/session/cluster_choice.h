@@ -56,7 +56,7 @@ class ClusterChoice {
 
   // Whether this outcome of one address makes the rest of a survey unnecessary.
   bool IsConclusive(const absl::StatusOr<v1::LocateResponse>& outcome) const;
-  void Take(const Survey& survey);
+  void Take(Survey survey);
 
  private:
   using Roles = std::vector<std::pair<ClusterId, v1::ClusterRole>>;

@@ -27,8 +27,24 @@ func (s *site) hasRelatives() bool {
 
 // isConclusive reports whether the other addresses cannot lead to a better choice.
 func (s *site) isConclusive(configured []string) bool {
-	return s.is(pb.ClusterRole_KIND_UNSPECIFIED) || s.is(pb.ClusterRole_PRIMARY) && !s.hasRelatives() ||
+	return s.is(pb.ClusterRole_KIND_UNSPECIFIED) || s.isAlone() && len(s.stores) >= len(configured) ||
 		len(without(configured, s.stores)) == 0
+}
+
+func (s *site) isAlone() bool { return s.is(pb.ClusterRole_PRIMARY) && !s.hasRelatives() }
+
+// withoutImpostors omits each new cluster that has taken an address of another one's peer.
+func (all sites) withoutImpostors() (genuine sites) {
+	for _, one := range all {
+		expectsOther := func(other *site) bool {
+			return other.role.GetPeerClusterId() != one.id &&
+				len(without(one.addresses, other.role.GetPeerAddresses())) < len(one.addresses)
+		}
+		if !one.isAlone() || all.first(expectsOther) == nil {
+			genuine = append(genuine, one)
+		}
+	}
+	return genuine
 }
 
 // sites are in the order of their first addresses.

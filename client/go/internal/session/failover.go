@@ -139,6 +139,9 @@ func (s *Session) outlasts(ctx context.Context, r *retries, f *failure) bool {
 func (s *Session) choose(c *cluster, v survey) *failure {
 	configured, wanted := s.settings.Addresses, s.settings.ClusterID
 	all := v.sites(configured)
+	if wanted == 0 {
+		all = all.withoutImpostors()
+	}
 	chosen, silent := all.find(wanted), all.silent(configured)
 	if wanted == 0 && len(all) > 0 {
 		chosen = all.firstChoice()

@@ -38,6 +38,7 @@ class Survey:
         return bool(self.responses) and all(
             set(self._addresses) <= set(one.store_addresses)
             or is_alone(one.role) and explicit_id in (0, one.header.cluster_id)
+            and (not one.role.kind or len(one.store_addresses) >= len(self._addresses))
             for one in self.responses.values())
 
     def addresses_of(self, cluster_id: int) -> list[str]:
@@ -53,10 +54,17 @@ class Survey:
         return [id for id, role in self.roles.items() if role.kind == PRIMARY
                 and not any(self._supersedes(other_id, id) for other_id in self.known)]
 
+    def _is_impostor(self, id: int) -> bool:
+        """Whether a new cluster has taken an address of another one's peer."""
+        return is_alone(self.roles[id]) and any(
+            role.peer_cluster_id != id and set(role.peer_addresses) & set(self.addresses_of(id))
+            for role in self.roles.values())
+
     def first_choice(self) -> int:
         """Requires a response."""
-        primaries = self._primaries()
-        return min(primaries or self.roles,
+        genuine = [id for id in self.roles if not self._is_impostor(id)]
+        primaries = [id for id in self._primaries() if id in genuine]
+        return min(primaries or genuine or self.roles,
                    key=lambda id: self.roles[id].peer_cluster_id in primaries)
 
     def silent_peer(self, cluster_id: int) -> str | None:
