@@ -228,7 +228,8 @@ void WarnOfOtherCluster(const RoleStatus& before, const RoleStatus& after, bool 
   if (!planned && !before.addresses().empty()) {
     std::cerr << "kvctl: warning: the writes of the former primary after "
               << TimeText(Timestamp(kept)) << " (version " << kept
-              << ") are not in this cluster. When it is back, save them there with kvctl diff "
+              << ") are not in this cluster. When it is back, save them by connecting only to it, "
+                 "with kvctl diff "
                  "--since "
               << kept << "; kvctl standby follow --discard then deletes them\n";
   }

@@ -38,7 +38,7 @@ class Exporter {
     if (args_.resume && to_output_)
       throw Failure{absl::InvalidArgumentError("--resume: standard output cannot be resumed")};
     if (args_.resume) OrFail(file_.Resume());
-    if (args_.discarded) OpenDiscarded(context_, *args_.discarded);
+    const uint64_t kept = args_.discarded ? OpenDiscarded(context_, *args_.discarded).kept() : 0;
     // The file stays as it is until there is an answer.
     auto [scanner, more] = tables::ScanTable(OrFail(context_.client()), Options());
     if (!more && !scanner->status().ok()) Interrupt(scanner->status());
@@ -50,6 +50,12 @@ class Exporter {
     absl::Status written = to_output_ ? absl::OkStatus() : file_.Finish();
     if (!written.ok()) Interrupt(written, kFileFailed);
     progress_.Done(records_, bytes_);
+    if (kept != 0) {
+      std::cerr << "kvctl: warning: an import overwrites later writes to the same keys, including "
+                   "counters, queue items and the definitions of collections. At the primary, "
+                   "kvctl diff --since "
+                << kept << " lists those keys: remove their lines from the file first\n";
+    }
     if (leased_ > 0) {
       std::cerr << leased_
                 << " keys have a lease: their records expire at the time of the export, so import "

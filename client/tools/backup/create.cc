@@ -290,6 +290,8 @@ class Creation {
 }  // namespace
 
 absl::StatusOr<std::vector<Link>> Create(client::AnyStore* stores, const CreateOptions& options) {
+  // Discarded keys are no backup of the cluster, so its health must not count them.
+  if (options.discarded_at != 0) return Creation(stores, options).Run();
   return WithReports(stores, options,
                      [stores](const CreateOptions& own) { return Creation(stores, own).Run(); });
 }
