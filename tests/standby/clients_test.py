@@ -55,6 +55,21 @@ class Clients(unittest.TestCase):
         self.assertIsNone(lock.poll())
         self.assertEqual((lock.communicate("\n")[0], lock.returncode), ("", 0))
 
+    def test_a_watch_continues_through_quick_exchanges_of_the_roles(self):
+        self.start()
+        primary, standby = self.primary, self.standby
+        watch = self.background("watch", "count", "--since", primary.now())
+        for count in range(1, 4):
+            self.assertNotIn("other primary", standby.ctl("standby", "promote", "--planned"))
+            primary.ctl("standby", "follow", standby.addresses())
+            standby.ctl("incr", "count")
+            self.assertEqual(watch.stdout.readline(), f"put\tcount\t{count}\n")
+            primary.catch_up(standby)
+            primary, standby = standby, primary
+        standby.ctl("standby", "promote", "--replace-primary")
+        standby.ctl("put", "order/2", "paid")
+        primary.follow(standby, "--discard")
+
     def test_a_forced_promotion_ends_locks_and_a_drill_moves_no_client(self):
         self.start()
         primary, standby = self.primary, self.standby

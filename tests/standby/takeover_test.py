@@ -70,6 +70,8 @@ class Takeover(unittest.TestCase):
         self.assertIn("order/2", primary.ctl("diff", "--since", version))
         self.assertIn("only here", primary.ctl("export", "-"))
         primary.ctl("backup", "create", primary.home / "backups")
+        third = self.enterContext(Site(1))
+        self.assertIn("has been replaced", third.refusal("standby", "follow", primary.addresses()))
         standby.ctl("put", "order/3", "paid")
         self.assertIn("addresses may be exchanged",
                       standby.refusal("standby", "follow", primary.addresses(), "--discard"))
@@ -87,7 +89,9 @@ class Takeover(unittest.TestCase):
         primary.ctl("put", "session", "open", "--ttl-ms", 3_600_000)
         primary.ctl("import", "-", "--format", "csv", "--prefix", "prices/",
                     text="item,price\ntea,3\n")
-        Caller(primary.address(("etcd", 1))).call("KV.Put", key=b"pod", value=b"running")
+        etcd = Caller(primary.address(("etcd", 1)))
+        etcd.call("KV.Put", key=b"pod", value=b"running",
+                  lease=etcd.call("Lease.LeaseGrant", TTL=3000).ID)
         keys = primary.ctl("scan")
         words = ["standby", "follow", empty.addresses(), "--discard"]
         self.assertIn("recoverable for 3600 s", primary.ctl(*words, "--dry-run"))

@@ -24,8 +24,21 @@ void DiscardAudit::Follow(NodeStore& store) {
         discard.keys[key] = {timestamp, *value};
     }
     discard.window_s = window_s_;
-    if (!record.saved().empty() && record.saved().rbegin()->timestamp() > fenced_at_.value())
+    if (!record.saved().empty() && record.saved().rbegin()->timestamp() > fenced_at_.value()) {
       discard.saved_at = record.saved().rbegin()->timestamp();
+      discard.until = record.saved().rbegin()->until();
+    }
+  }
+  for (Discard& discard : discards_) {
+    if (discard.saved_at == 0 || discard.ended ||
+        std::ranges::count(record.saved(), discard.saved_at,
+                           &v1::StandbyStatus::Discarded::timestamp) != 0)
+      continue;
+    // A clock that was ahead may have been set back since.
+    discard.ended = true;
+    KVD_CHECK_MSG(world_.report().disks_filled + world_.report().clock_jumps != 0 ||
+                      world_.Leader()->node().standby()->Describe().now() >= discard.until,
+                  "an undo window has ended early");
   }
   if (!record.has_intent() || record.role().mode() != internal::v1::GroupRole::STANDBY) {
     if (record.discarded_upto() == discarded_upto_ && record.role().follows()) fenced_ = {};
@@ -41,13 +54,11 @@ void DiscardAudit::Follow(NodeStore& store) {
 
 void DiscardAudit::Check(int stores) {
   constexpr Node kAuditNode = 2600;
-  const auto saves =
-      std::ranges::count_if(discards_, [](const Discard& one) { return one.saved_at != 0; });
   SimLoop loop(&world_.scheduler(), 1.0, 0);
   SimCaller caller(&world_.network(), &loop, kAuditNode);
   client::Session session(&loop, &caller, SessionOptionsFor(stores));
   for (const Discard& discard : discards_) {
-    if (discard.window_s < kLongWindowSeconds) continue;
+    if (discard.window_s < kLongWindowSeconds || discard.ended) continue;
     client::RequestItem item;
     v1::ScanRequest& scan = *item.mutable_scan();
     scan.set_discarded(true);
@@ -59,11 +70,6 @@ void DiscardAudit::Check(int stores) {
       session.Submit(item, loop.Now() + std::chrono::seconds(60),
                      [&page](auto response) { page = std::move(response); });
       KVD_CHECK(world_.Await([&page] { return page.has_value(); }, std::chrono::seconds(90)));
-      // A full disk, or a clock that jumps ahead, can end the undo window early.
-      const bool ended = world_.report().disks_filled + world_.report().clock_jumps != 0;
-      if (absl::IsOutOfRange(page->status()) && ended &&
-          world_.Leader()->node().standby()->record().saved_size() < static_cast<int>(saves))
-        return;
       KVD_CHECK_MSG(page->ok(), page->status().ToString());
       for (const v1::ScanResponse::Row& row : (*page)->scan().rows())
         found[row.key()] = {Timestamp(row.version().version()), row.version().value()};
@@ -73,7 +79,8 @@ void DiscardAudit::Check(int stores) {
     for (const auto& [key, version] : discard.keys) {
       KVD_CHECK_MSG(found.contains(key) && found[key] == version,
                     absl::StrCat("the discarded write of ", key, " at ", version.first.value(),
-                                 " exists nowhere; saved at ", discard.saved_at));
+                                 " exists nowhere; saved at ", discard.saved_at, " is its version ",
+                                 found[key].first.value()));
     }
     report_.Count(StandbyReport::kSavedKey, discard.keys.size());
   }

@@ -30,6 +30,8 @@ class DiscardAudit {
   struct Discard {
     uint64_t saved_at = 0;  // 0: the cluster has saved nothing
     uint64_t window_s = 0;
+    uint64_t until = 0;
+    bool ended = false;
     Keys keys;
   };
 

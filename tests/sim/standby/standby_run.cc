@@ -68,8 +68,8 @@ void StandbyRun::Run() {
   primary_->AwaitExpiries();
   report_.Count(StandbyReport::kInheritedExpiry, history_.CountInheritedExpiries());
   for (Site* site : {primary_, standby_}) {
-    site->Settle(/*verify=*/true);
     site->CheckDiscards();
+    site->Settle(/*verify=*/true);
     site->world().TakeReads();
     site->world().Check();
     report_.Count(StandbyReport::kBulkChange, site->world().report().bulk_committed);
