@@ -173,9 +173,11 @@ absl::Status Promote(const ClusterFacts& facts, bool forced, StandbyRecord* reco
   }
   if (role.mode() == GroupRole::STANDBY) {
     const uint64_t kept = role.replicated();
-    const uint64_t promoted = std::max({record->written_upto(), record->discarded_upto(),
-                                        record->successor().timestamp(), HighestTimestamp(facts)}) +
-                              1;
+    // It lies above the promotion of its primary, even if it has not completed a round since.
+    const uint64_t promoted =
+        std::max({record->written_upto(), record->discarded_upto(), record->successor().timestamp(),
+                  record->source().history().changed_at(), HighestTimestamp(facts)}) +
+        1;
     // As after the first round that follows a discard.
     if (!record->promotable()) role.set_floor(promoted);
     // A recovered controller may have lost the record of a round.
