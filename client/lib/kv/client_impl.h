@@ -148,6 +148,7 @@ class ClientImpl : public Client {
     LockedReads locked;             // by the last commit, if it had no writes
     bool may_lock_prefixes = true;  // false: a commit with LockedReads::WidenToPrefixes has failed
     uint64_t first_snapshot = 0;
+    uint64_t forced_moves = 0;  // of the client, before the attempt
     bool first_commit = true;
     v1::Reservation reservation;            // set once the transaction starves
     std::vector<std::string> ordered_keys;  // created by the commit

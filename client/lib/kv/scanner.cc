@@ -138,6 +138,10 @@ class StreamScanner : public LeaseAwareScanner {
       liveness.emplace(address_, session->addresses(), thread_->network()->security());
     });
     if (!runs || !liveness) return Fail(absl::CancelledError("the scan's client was destroyed"));
+    // The former primary may have continued beyond the promotion, so its timestamp proves nothing.
+    const uint64_t forced_moves = thread_->forced_moves();
+    if (std::exchange(forced_moves_, forced_moves) != forced_moves && rows_ != 0)
+      return Fail(ForcedMoveError());
     v1::ScanRequest request = request_;
     if (request.limit() != 0) request.set_limit(request.limit() - rows_);
     stream_ = std::make_unique<Stream>(
@@ -181,6 +185,7 @@ class StreamScanner : public LeaseAwareScanner {
   int position_ = 0;
   uint32_t failures_ = 0;  // since the last page
   uint64_t rows_ = 0;
+  uint64_t forced_moves_ = 0;  // of the client, when the last stream was opened
   bool finished_ = false;
   absl::Status status_;
   std::string key_;

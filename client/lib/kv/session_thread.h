@@ -27,6 +27,7 @@ class SessionThread : public std::enable_shared_from_this<SessionThread> {
 
   // Null for a client with one address.
   const SharedChoice& choice() const { return choice_; }
+  uint64_t forced_moves() const { return choice_ == nullptr ? 0 : choice_->forced_moves(); }
   const ProcessMark& process() const { return process_; }
   // Whether `method` may wait for something that this thread does: FAILED_PRECONDITION if it would
   // wait for ever.

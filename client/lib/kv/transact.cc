@@ -109,7 +109,13 @@ absl::Status ClientImpl::Transact(const std::function<absl::Status(Transaction&)
   attempts.changed = std::exchange(ContendedKey(), "");
   for (int attempt = 1;; ++attempt) {
     Clock::time_point attempt_began = Clock::now();
+    attempts.forced_moves = thread_->forced_moves();
     absl::Status done = TryToTransact(body, &attempts);
+    if (attempts.forced_moves != thread_->forced_moves() && !done.ok() && !IsOutcomeUnknown(done) &&
+        Clock::now() < attempts.end) {
+      attempts.locked = {};
+      continue;
+    }
     // The violation of a unique index has this reason too, but another attempt would not help.
     if (ReasonOf(done) != ErrorReason::kConflict || absl::IsAlreadyExists(done)) return done;
     // Longer each time, and each client for another time; where the store has them take turns, it
@@ -227,6 +233,7 @@ absl::Status ClientImpl::TryToTransact(const std::function<absl::Status(Transact
   absl::Status told = body(keys);
   if (!keys.failure().ok()) return keys.failure();
   if (!told.ok()) return told;
+  if (attempts->forced_moves != thread_->forced_moves()) return ForcedMoveError();
   if (attempts->first_snapshot == 0) attempts->first_snapshot = snapshot;
   auto committed = Commit(keys, steady.AtOneInstant(), left(), attempts);
   if (!committed.ok()) return committed.status();

@@ -37,6 +37,12 @@ struct Binding {
   bool Repeats(const absl::Status& refusal, ClusterId at, const std::string& address) const;
 };
 
+// For work whose earlier reads may have seen writes that the new primary lacks.
+inline absl::Status ForcedMoveError() {
+  return absl::AbortedError(
+      "the client has moved to a cluster that may lack writes of the former one");
+}
+
 // Whether the cluster has standbys or a peer.
 bool HasRelatives(const v1::ClusterRole& role);
 // Whether another cluster may serve a request that was refused with this error.

@@ -6,6 +6,14 @@
 #include "proto/types/error.h"
 
 namespace kvd::client {
+namespace {
+
+// A condition on a range names a timestamp, which means another state in the new primary.
+bool DependsOnHistory(const RequestItem& item) {
+  return std::ranges::any_of(item.batch().conditions(), &v1::Condition::has_unchanged);
+}
+
+}  // namespace
 
 bool Session::IsBindingOutdated() const {
   return surveyor_ && surveyor_->choice().generation() != binding_.generation;
@@ -76,8 +84,12 @@ void Session::Move(bool forced) {
     token_at_ = kLongAgo;
   }
   held_.clear();
-  std::vector<uint64_t> unknown;
+  std::vector<std::pair<uint64_t, absl::Status>> ended;
   for (auto& [id, call] : calls_) {
+    if (forced && !call->maybe_applied && !call->waiting_answer && DependsOnHistory(call->item)) {
+      ended.emplace_back(id, ForcedMoveError());
+      continue;
+    }
     if (std::ranges::count(wait_for_token_, id) != 0) continue;
     call->maybe_applied = std::exchange(call->waiting_answer, false) || call->maybe_applied;
     call->retry_timer = nullptr;
@@ -87,7 +99,8 @@ void Session::Move(bool forced) {
     if (!forced || call->read) {
       held_.push_back(id);
     } else if (call->maybe_applied) {
-      unknown.push_back(id);
+      ended.emplace_back(
+          id, OutcomeUnknownError("another cluster has taken over by a forced promotion"));
     } else {
       call->attempt = 0;
       call->address.clear();
@@ -96,9 +109,8 @@ void Session::Move(bool forced) {
       wait_for_token_.push_back(id);
     }
   }
-  for (uint64_t id : unknown) {
-    if (calls_.contains(id))
-      Finish(id, OutcomeUnknownError("another cluster has taken over by a forced promotion"));
+  for (const auto& [id, status] : ended) {
+    if (calls_.contains(id)) Finish(id, status);
   }
   FetchTokens();
 }

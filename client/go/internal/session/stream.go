@@ -35,6 +35,7 @@ type Stream[R any] struct {
 	method   string
 	resume   Resume
 	key      string
+	history  context.Context // of the cluster of the last call
 	call     *call[R]
 	retries  retries
 	frozenAt time.Time
@@ -123,6 +124,12 @@ func (s *Stream[R]) attempt(ctx context.Context) (*R, *failure) {
 		if f := s.session.begin(ctx, &s.retries, key); f != nil {
 			return nil, f
 		}
+		// The timestamp of a scan may lie beyond a forced promotion.
+		if scan, ok := request.(*pb.ScanRequest); ok && scan.GetRead().GetTimestamp() != 0 &&
+			s.history != nil && s.history != s.retries.cluster.history {
+			return nil, errHistoryEnded
+		}
+		s.history = s.retries.cluster.history
 		header.ClusterId, s.key = s.retries.cluster.id.Load(), key
 		s.call = startCall[R](s.ctx, s.session, s.retries.store, s.method, request)
 	}

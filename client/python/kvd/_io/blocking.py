@@ -88,7 +88,7 @@ class BlockingIO(System):
         if lockstep.state.active:
             return await lockstep.suspend(lockstep.Exchange(target, item, timer))
         address, metadata = target
-        channel, began = self.channels.to(address, item.ByteSize()), self.now()
+        channel, began = self.channels.to(address, item.ByteSize(), inline=True), self.now()
         try:
             if unary := channel.unary.encode(item):
                 response = channel.method("unary_unary", unary[0])(
@@ -98,8 +98,8 @@ class BlockingIO(System):
             else:
                 request = v1.PipelineRequest(items=[item], announce=True).SerializeToString()
                 timer.expect(len(request))
-                call = channel.inline_pipeline(request, timeout=timer.deadline - began,
-                                               metadata=metadata)
+                call = channel.method("unary_stream", "Kv/Pipeline")(
+                    request, timeout=timer.deadline - began, metadata=metadata)
                 items = list(self.watchdog.receive(address, call, timer))
         except grpc.RpcError as error:
             raise self.channels.to_failure(address, error) from None
@@ -114,7 +114,7 @@ class BlockingIO(System):
     async def call(self, target: Target, method: str, request: Message, timeout: float,
                    spare: bool = False) -> Message:
         address, metadata = target
-        invoke = self.channels.to(address, spare=spare).method("unary_unary", method)
+        invoke = self.channels.to(address, spare=spare, inline=True).method("unary_unary", method)
         try:
             return invoke(request.SerializeToString(), timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:

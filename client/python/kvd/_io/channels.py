@@ -28,6 +28,8 @@ OPTIONS = [
     ("grpc.max_receive_message_length", 34 << 20), ("grpc.max_metadata_size", 64 << 10)]
 UPLOAD_OPTIONS = [*(dict(OPTIONS) | {"grpc.keepalive_timeout_ms": 40_000}).items()]
 """A ping queues behind the megabytes that a socket buffers, and so would any small request."""
+INLINE_OPTION = "SingleThreadedUnaryStream", 1
+"""Such a call needs no thread switch. It is freed only at its end, so it suits no scan or watch."""
 STREAMS_PER_CHANNEL = 500  # a store allows 1,024 calls on a connection
 # gRPC reports only in its text that a call has never left. Any other text counts as sent.
 NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
@@ -48,12 +50,6 @@ class Channel:
         self.streams: weakref.WeakSet[Any] = weakref.WeakSet()
         self._methods: dict[tuple[str, str], Any] = {}
         self.unary = Unary()
-        # This is gRPC's option SingleThreadedUnaryStream, for one method. Such a call needs no
-        # thread switch, but it is freed only if it is read to its end, unlike a scan or a watch.
-        channel._single_threaded_unary_stream = True
-        self.inline_pipeline = channel.unary_stream(
-            "/kvd.v1.Kv/Pipeline", response_deserializer=v1.PipelineResponse.FromString)
-        channel._single_threaded_unary_stream = False
 
     def method(self, shape: str, name: str) -> Any:
         """The callable takes a serialised request."""
@@ -70,22 +66,24 @@ class Channels:
     def __init__(self, settings: Settings, module: Any) -> None:
         """`module` is grpc or grpc.aio."""
         self._tls_dir, self._module = settings.tls_dir, module
-        self._channels: dict[tuple[str, str], list[Channel]] = {}
+        self._channels: dict[tuple[str, str, bool], list[Channel]] = {}
         self._retired: list[Channel] = []
         self._mutex, self._closed = threading.Lock(), False
 
-    def to(self, address: str, size: int = 0, spare: bool = False) -> Channel:
-        """Large requests have their own connection, and so have the probes that need a `spare`."""
+    def to(self, address: str, size: int = 0, spare: bool = False,
+           inline: bool = False) -> Channel:
+        """Large requests have their own connection, and so have the probes that need a `spare`.
+        `inline`: the caller's thread reads each stream to its end."""
         purpose = "probes" if spare else "uploads" if size >= TRANSFER_BYTES_MIN else "calls"
         with self._mutex:
             if self._closed:
                 raise ClientClosed("the client is closed")
-            channels = self._channels.setdefault((address, purpose), [])
+            channels = self._channels.setdefault((address, purpose, inline), [])
             for channel in channels:
                 if len(channel.streams) < STREAMS_PER_CHANNEL:
                     return channel
             options = UPLOAD_OPTIONS if purpose == "uploads" else OPTIONS
-            channels.append(self._open(address, options))
+            channels.append(self._open(address, [*options, INLINE_OPTION] if inline else options))
             return channels[-1]
 
     def _tls_files(self) -> list[bytes]:

@@ -1,7 +1,7 @@
 """A server stream that continues at another store when it breaks or stays silent."""
 import math
 
-from kvd._core.connection.cluster import Cluster
+from kvd._core.connection.cluster import Cluster, HistoryChanged
 from kvd._core.connection.failure import OUT_OF_RANGE, UNAVAILABLE, Failure
 from kvd._core.connection.liveness import ATTEMPT_SECONDS, CHECK_SECONDS, POLL_SECONDS
 from kvd._core.connection.stores import Stores, log
@@ -98,6 +98,10 @@ class ResumingStream:
         if stream is None:
             cluster, group = await stores.locate(self._key, deadline)
             cluster.check_owns(self._owner, self._method)
+            # The timestamp of a scan may lie beyond a forced promotion.
+            if (self._method == "Kv/Scan" and self._request.read.timestamp and self.opened
+                    and cluster.history is not self._cluster.history):
+                raise HistoryChanged
             self._cluster, self._address = cluster, cluster.routing.address_for(group, io.now())
             self._target = await cluster.login.target(self._address, ATTEMPT_SECONDS)
             if hasattr(self._request, "header"):
