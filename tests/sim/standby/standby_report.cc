@@ -31,7 +31,7 @@ constexpr const char* kStandbyEventNames[] = {
     "full disks",
     "slow links",
     "clock jumps",
-    "waits for a clock",
+    "early ends",
 };
 static_assert(std::size(kStandbyEventNames) == StandbyReport::kEventCount);
 

@@ -35,7 +35,7 @@ class StandbyReport {
     kFullDisk,
     kSlowLink,
     kClockJump,
-    kClockWait,  // ends the seed early
+    kEarlyEnd,  // of a seed: see StandbyRun::RunReign
     kEventCount,
   };
 

@@ -63,7 +63,7 @@ void StandbyRun::Run() {
                          : random_.Chance(0.7) ? 2
                                                : 3;
        reigns > 0; --reigns) {
-    if (!RunReign()) return report_.Count(StandbyReport::kClockWait);
+    if (!RunReign()) return report_.Count(StandbyReport::kEarlyEnd);
   }
   primary_->AwaitExpiries();
   report_.Count(StandbyReport::kInheritedExpiry, history_.CountInheritedExpiries());
@@ -110,7 +110,7 @@ bool StandbyRun::RunReign() {
     ExchangeAddresses(standby_, primary_);
   for (Site* site : {primary_, standby_}) site->StopClients();
   StopFaults();
-  CheckRoles(replaces);
+  if (!CheckRoles(replaces)) return false;
   for (Site* site : {primary_, standby_}) site->Settle(/*verify=*/false);
   CheckReign(promotion, promoted);
   std::swap(primary_, standby_);
@@ -232,21 +232,26 @@ void StandbyRun::ExchangeAddresses(Site* newer, Site* older) {
   // A request without a response is checked too: the cluster must remain the primary.
   const absl::Status status = newer->Ask(FollowRequest(older)).status();
   KVD_CHECK_MSG(!status.ok(), "a cluster follows an older one: " + newer->Describe());
+  may_follow_late_ = may_follow_late_ || !absl::IsFailedPrecondition(status);
   if (absl::IsFailedPrecondition(status)) report_.Count(StandbyReport::kExchangedAddresses);
 }
 
-void StandbyRun::CheckRoles(bool replaces) {
+bool StandbyRun::CheckRoles(bool replaces) {
   Insist(standby_, {}, [replaces](const Status& now) {
     KVD_CHECK_MSG(now.role().kind() == v1::ClusterRole::PRIMARY, now.ShortDebugString());
     return !now.replacement_pending() && now.other_primaries().empty() == replaces;
   });
-  Insist(primary_, {}, [replaces](const Status& now) {
+  bool follows = false;
+  Insist(primary_, {}, [&](const Status& now) {
+    follows = may_follow_late_ && !now.addresses().empty();
+    if (follows) return true;
     const bool replaced = now.role().kind() == v1::ClusterRole::REPLACED;
     KVD_CHECK_MSG(replaced == replaces, now.ShortDebugString());
     return now.other_primaries().empty() == replaces;
   });
   report_.Count(replaces ? StandbyReport::kReplacedPrimary : StandbyReport::kTwoPrimaries);
-  if (replaces) primary_->traffic().ExpectRefusals();
+  if (replaces && !follows) primary_->traffic().ExpectRefusals();
+  return !follows;
 }
 
 void StandbyRun::CheckReign(const Status::Promotion& promotion, MonotonicTime promoted) {

@@ -20,7 +20,8 @@ class StandbyRun {
  private:
   using Status = v1::StandbyStatus;
 
-  // False if the standby must wait for the primary's clock, which is up to an hour behind.
+  // False if the standby must wait for the primary's clock, which is up to an hour behind, or
+  // CheckRoles returns false.
   bool RunReign();
   void StartFaults();
   void StopFaults();
@@ -32,8 +33,9 @@ class StandbyRun {
   Status::Promotion Promote(bool planned, bool replaces);
   // The operator tells the cluster with the newer data to follow the other one.
   void ExchangeAddresses(Site* newer, Site* older);
-  // Each cluster knows of the other one. Requires: no faults.
-  void CheckRoles(bool replaces);
+  // Each cluster knows of the other one. False if the former primary has received a delayed request
+  // to follow, which is valid by now. Requires: no faults.
+  bool CheckRoles(bool replaces);
   void CheckReign(const Status::Promotion& promotion, MonotonicTime promoted);
   // Repeats the request until the status satisfies `done`. The faults end if that takes long.
   Status Insist(Site* site, const std::optional<v1::ChangeStandbyRequest>& change,
@@ -52,7 +54,8 @@ class StandbyRun {
   Site* standby_ = &second_;
   History history_;  // of the primary
   bool faults_ = false;
-  bool holds_cut_ = false;  // the link's faults leave it cut
+  bool may_follow_late_ = false;  // a request with exchanged addresses got no response
+  bool holds_cut_ = false;        // the link's faults leave it cut
   // From this time on, the standby has none of its own former data.
   MonotonicTime following_since_;
   Timestamp discarded_upto_;  // of that data
