@@ -64,6 +64,7 @@ LIMITS = {
         ("Unacknowledged responses of one such watch", "{limits.h:kMultiWatchWindow}"),
         ("Items in one message of a pipeline", "{limits.h:kPipelineItemsMax}"),
         ("Items in flight on one pipeline", "{limits.h:kPipelineInFlightMax}"),
+        ("Bytes from which a message is announced", "{limits.h:kAnnouncedBytesMin}"),
         ("Shards returned by one `Locate` call", "{limits.h:kLocateShardsMax}"),
         ("Stores returned by one `Locate` call", "{limits.h:kLocateStoresMax}")],
     "Jobs": [
