@@ -42,8 +42,7 @@ struct GrpcTransport::Peer {
   std::shared_ptr<OutgoingLink> outgoing;  // null until wanted, and while it pauses
   std::unique_ptr<Timer> pause;
   std::shared_ptr<ChunkStream> chunks;
-  MonotonicTime chunks_until = kLongAgo;  // snapshot chunks may be in flight until then
-  std::unique_ptr<BypassLink> bypass;     // null until it is needed
+  std::unique_ptr<BypassLink> bypass;  // null until it is needed
   MonotonicTime bypass_opened = kLongAgo;
 };
 
@@ -89,8 +88,11 @@ void GrpcTransport::Connect(Peer& peer, const std::string& address) {
   peer.address = address;
   peer.connected_at = loop_->Now();
   peer.stub = pb::RaftTransport::NewStub(MakeChannel(address, options_.security));
+  // On the same connection, chunks would delay the messages until their stream counts as stalled.
   peer.chunks = std::make_shared<ChunkStream>(
-      loop_, peer.stub, [this] { return Hello(); },
+      loop_,
+      pb::RaftTransport::NewStub(MakeChannel(address, options_.security, ChannelUse::kUploads)),
+      [this] { return Hello(); },
       ChunkStream::Options{options_.queue_bytes_max, options_.reconnect_after},
       &peer.chunk_patience);
 }
@@ -255,7 +257,7 @@ void GrpcTransport::Bypass(Peer& peer, const std::vector<GroupMessage>& messages
     return;
   const MonotonicTime now = loop_->Now();
   const MessageLink* link = OpenLink(peer);
-  if (link == nullptr || !link->IsCongested(/*shared=*/now < peer.chunks_until)) return;
+  if (link == nullptr || !link->IsCongested()) return;
   if (peer.bypass == nullptr || peer.bypass->ended()) {
     if (now < peer.bypass_opened + options_.reconnect_after) return;
     peer.bypass_opened = now;
@@ -271,9 +273,7 @@ void GrpcTransport::Bypass(Peer& peer, const std::vector<GroupMessage>& messages
 void GrpcTransport::SendChunk(StoreId to, SnapshotChunk chunk) {
   KVD_CHECK_LOOP(loop_);
   Peer* peer = PeerAt(to);
-  if (peer == nullptr || peer->chunks == nullptr) return;
-  peer->chunks_until = loop_->Now() + std::chrono::minutes(1);
-  peer->chunks->Send(std::move(chunk));
+  if (peer != nullptr && peer->chunks != nullptr) peer->chunks->Send(std::move(chunk));
 }
 
 void GrpcTransport::SendAck(StoreId to, SnapshotAck ack) {

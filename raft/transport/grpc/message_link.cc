@@ -55,14 +55,14 @@ void MessageLink::Flush() {
   if (open_ && !writing_ && queue_ != nullptr && !queue_->outbox.empty()) Write();
 }
 
-bool MessageLink::IsCongested(bool shared) const {
+bool MessageLink::IsCongested() const {
   constexpr Duration kDelay = milliseconds(100);
   constexpr size_t kBacklogBytes = 64 << 10;
   if (unanswered_.empty() || loop_->Now() - unanswered_.front().at < kDelay) return false;
   size_t bytes = 0;
-  return shared || std::ranges::any_of(unanswered_, [&bytes](const SentBatch& batch) {
-           return (bytes += batch.bytes) >= kBacklogBytes;
-         });
+  return std::ranges::any_of(unanswered_, [&bytes](const SentBatch& batch) {
+    return (bytes += batch.bytes) >= kBacklogBytes;
+  });
 }
 
 void MessageLink::Write() {

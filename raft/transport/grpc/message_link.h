@@ -44,9 +44,8 @@ class MessageLink : public std::enable_shared_from_this<MessageLink> {
   // Sends what waits, unless a batch is on its way: then it follows that. Now, not at the end of
   // the turn: the receiver works while this store does the rest of it.
   void Flush();
-  // Whether batches seem to wait behind a large one, or behind other data on their connection if
-  // `shared`.
-  bool IsCongested(bool shared) const;
+  // Whether batches seem to wait behind a large one.
+  bool IsCongested() const;
   // The next batch says anew who this store is: that has changed.
   void GreetAgain() { greets_ = true; }
   // A read that was put off is begun, and none is put off from now on: a stream ends with one that
