@@ -180,9 +180,12 @@ std::string ClusterChoice::SilentPeer(const Role& role, const Survey& survey,
 void ClusterChoice::ChooseFirst(const Survey& survey, const Roles& roles, Binding* next) const {
   if (roles.empty()) {
     // A store's own refusal is left to the requests, which report it.
+    next->obstacle = absl::OkStatus();
     for (const auto& [address, outcome] : survey) {
       const absl::Status& error = outcome.status();
-      next->obstacle = WithPrefix(error, address, ": ");
+      // That refusal names the credentials that still work, unlike a failure to connect.
+      if (ReasonOf(next->obstacle) != ErrorReason::kPermissionsUnknown)
+        next->obstacle = WithPrefix(error, address, ": ");
       if (absl::IsUnavailable(error) || absl::IsUnknown(error)) continue;
       next->chosen = true;
       std::ranges::rotate(next->addresses, std::ranges::find(next->addresses, address));
