@@ -151,6 +151,11 @@ Timestamp Site::DiscardedUpto() {
   return Timestamp(world_.Leader()->node().standby()->record().discarded_upto());
 }
 
+bool Site::Follows() {
+  return world_.state() != nullptr &&
+         !world_.Leader()->node().standby()->Describe().addresses().empty();
+}
+
 std::string Site::Describe() {
   std::string text = world_.Describe() + bulk_.Describe();
   if (world_.state() == nullptr) return text;

@@ -39,6 +39,8 @@ class Site {
   VersionLedger TakeLedger();
   // The end of the last discarded interval; 0 without a leader of the controller.
   Timestamp DiscardedUpto();
+  // Whether it has been told to follow. Unlike Ask, it does not run the world.
+  bool Follows();
   std::string Describe();
 
   bool HasShortRetention() const { return world_.retention() < std::chrono::seconds(3); }

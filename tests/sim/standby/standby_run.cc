@@ -112,6 +112,7 @@ bool StandbyRun::RunReign() {
   StopFaults();
   if (!CheckRoles(replaces)) return false;
   for (Site* site : {primary_, standby_}) site->Settle(/*verify=*/false);
+  if (may_follow_late_ && primary_->Follows()) return false;
   CheckReign(promotion, promoted);
   std::swap(primary_, standby_);
   return true;

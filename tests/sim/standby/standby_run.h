@@ -20,8 +20,8 @@ class StandbyRun {
  private:
   using Status = v1::StandbyStatus;
 
-  // False if the standby must wait for the primary's clock, which is up to an hour behind, or
-  // CheckRoles returns false.
+  // False if the standby must wait for the primary's clock, which is up to an hour behind, or the
+  // former primary has received a delayed request to follow, which is valid by now.
   bool RunReign();
   void StartFaults();
   void StopFaults();
@@ -33,8 +33,7 @@ class StandbyRun {
   Status::Promotion Promote(bool planned, bool replaces);
   // The operator tells the cluster with the newer data to follow the other one.
   void ExchangeAddresses(Site* newer, Site* older);
-  // Each cluster knows of the other one. False if the former primary has received a delayed request
-  // to follow, which is valid by now. Requires: no faults.
+  // Each cluster knows of the other one. False if the former primary follows. Requires: no faults.
   bool CheckRoles(bool replaces);
   void CheckReign(const Status::Promotion& promotion, MonotonicTime promoted);
   // Repeats the request until the status satisfies `done`. The faults end if that takes long.
