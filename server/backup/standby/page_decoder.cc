@@ -33,6 +33,8 @@ absl::Status PageDecoder::Add(const internal::v1::VersionPage& page) {
   auto take = [&](const shard::ShardRow& row) {
     if (local_ != nullptr) listed.push_back(row);
     if (local_ != nullptr && row.version.empty()) return true;
+    // The primary's saved keys could overwrite those that this cluster has saved.
+    if (storage::IsSaved(row.version)) return true;
     AddRow(row);
     return row.timestamp <= at_ && IsIntactRow(row);
   };
