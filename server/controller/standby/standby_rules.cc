@@ -227,9 +227,10 @@ absl::Status AcceptSuccessor(const ClusterFacts& facts, const internal::v1::Take
                              StandbyRecord* record) {
   GroupRole& role = *record->mutable_role();
   // A cluster that has learned of a promotion, or has followed the promoted cluster, is itself
-  // promoted at a higher timestamp. A delayed notice therefore cannot replace it again.
-  const uint64_t changed =
-      std::max(record->promotion().summary().timestamp(), record->successor().timestamp());
+  // promoted at a higher timestamp. A delayed notice therefore cannot replace it again. The end of
+  // an aborted fence does not count, because the successor may not know of it.
+  const uint64_t changed = std::max(
+      {role.promoted(), record->former_primary().timestamp(), record->successor().timestamp()});
   if (facts.version < kSuccessorClusterVersion || role.follows() || record->has_intent() ||
       successor.timestamp() <= changed)
     return absl::OkStatus();
