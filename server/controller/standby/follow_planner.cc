@@ -78,11 +78,16 @@ void FollowPlanner::Ask(const Planning& planning, internal::v1::OfferRequest pro
   internal::v1::PrimaryAddress primary;
   primary.add_addresses(planning.request.addresses(planning.address));
   probe.set_probe(true);
-  RequestOffer(context_, primary, std::move(probe),
-               [alive = lifetime_.Observe(), done = planning.done,
+  // Each probe is checked, because that cluster can begin to follow this one during the planning.
+  auto check = [alive = lifetime_.Observe(), own = context_.cluster->identity().birth,
+                address = primary.addresses(0), done = planning.done,
                 then = std::move(then)](absl::StatusOr<StandbyOffer> offer) {
-                 alive.expired() ? done(PlannerStoppedError()) : then(std::move(offer));
-               });
+    if (alive.expired()) return done(PlannerStoppedError());
+    if (offer.ok() && std::ranges::count(offer->upstream(), own) != 0)
+      return done(OwnStandbyError(address));
+    then(std::move(offer));
+  };
+  RequestOffer(context_, primary, std::move(probe), std::move(check));
 }
 
 void FollowPlanner::Probe(Planning planning) {
@@ -102,8 +107,6 @@ void FollowPlanner::OnProbed(Planning planning, const StandbyOffer& offer) {
   const StandbyRecord& record = context_.record();
   const Request& request = planning.request;
   FollowPlan& plan = planning.plan;
-  if (std::ranges::count(offer.upstream(), context_.cluster->identity().birth) != 0)
-    return planning.done(OwnStandbyError(request.addresses(planning.address)));
   if (!offer.delay().empty()) return planning.done(BusyError("the primary " + offer.delay(), 100));
   if (plan.epoch != record.role().epoch())
     return planning.done(BusyError("this cluster is changing its role", 100));
