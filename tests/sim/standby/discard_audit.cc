@@ -7,6 +7,7 @@
 #include "proto/types/own_keys.h"
 #include "server/controller/standby/standby_role.h"
 #include "tests/sim/harness/sim_session.h"
+#include "tests/sim/standby/standby_traffic.h"
 
 namespace kvd::sim {
 
@@ -52,11 +53,13 @@ void DiscardAudit::Follow(NodeStore& store) {
       std::min(window_s_, world_.state()->settings()[shardctrler::Setting::kUndoWindowSeconds]);
 }
 
-void DiscardAudit::Check(int stores) {
+void DiscardAudit::Check() {
   constexpr Node kAuditNode = 2600;
   SimLoop loop(&world_.scheduler(), 1.0, 0);
   SimCaller caller(&world_.network(), &loop, kAuditNode);
-  client::Session session(&loop, &caller, SessionOptionsFor(stores));
+  client::SessionOptions options = SessionOptionsFor(0);
+  for (const auto& [id, store] : world_.stores()) options.addresses.push_back(store->address());
+  client::Session session(&loop, &caller, options);
   for (const Discard& discard : discards_) {
     if (discard.window_s < kLongWindowSeconds || discard.ended) continue;
     client::RequestItem item;
@@ -77,10 +80,12 @@ void DiscardAudit::Check(int stores) {
       scan.mutable_range()->set_start((*page)->scan().resume_key());
     }
     for (const auto& [key, version] : discard.keys) {
+      // An expired key is not saved, even if its tombstone has not been written yet.
+      if (!found.contains(key) && version.second.starts_with(StandbyTraffic::kExpiring)) continue;
       KVD_CHECK_MSG(found.contains(key) && found[key] == version,
                     absl::StrCat("the discarded write of ", key, " at ", version.first.value(),
-                                 " exists nowhere; saved at ", discard.saved_at, " is its version ",
-                                 found[key].first.value()));
+                                 ", \"", version.second, "\", exists nowhere; saved at ",
+                                 discard.saved_at, " is its version ", found[key].first.value()));
     }
     report_.Count(StandbyReport::kSavedKey, discard.keys.size());
   }

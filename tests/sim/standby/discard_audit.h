@@ -21,7 +21,7 @@ class DiscardAudit {
   void Follow(NodeStore& store);
   // Reads the keys of all discards so far, and aborts if they differ. Requires: no faults. Runs the
   // world.
-  void Check(int stores);
+  void Check();
 
  private:
   using Keys = std::map<std::string, std::pair<Timestamp, std::string>>;

@@ -14,8 +14,7 @@ Site::Site(const WorldOptions& options, StandbyReport* report)
       world_(options),
       traffic_(&world_, options.stores, options.seed, report),
       bulk_(&world_, &world_.report(), options.seed ^ 0xb01c, options.stores),
-      discards_(&world_, report),
-      stores_(options.stores) {
+      discards_(&world_, report) {
   world_.after_turn = [this](NodeStore& store) {
     ledger_.Follow(store);
     discards_.Follow(store);

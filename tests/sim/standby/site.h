@@ -32,7 +32,7 @@ class Site {
   void Settle(bool verify);
   // Waits until all keys with a TTL have expired. Requires: the cluster is a settled primary.
   void AwaitExpiries();
-  void CheckDiscards() { discards_.Check(stores_); }
+  void CheckDiscards() { discards_.Check(); }
   // The versions that the cluster stores now.
   VersionLedger Stored();
   // The versions that it has stored since the last call.
@@ -58,7 +58,6 @@ class Site {
   const bool bulk_changes_ = random_.Chance(0.35);
   VersionLedger ledger_;
   DiscardAudit discards_;
-  const int stores_;
   uint64_t period_ = 0;  // numbers the periods
 };
 

@@ -238,7 +238,8 @@ void StandbyRun::ExchangeAddresses(Site* newer, Site* older) {
 }
 
 bool StandbyRun::CheckRoles(bool replaces) {
-  Insist(standby_, {}, [replaces](const Status& now) {
+  Insist(standby_, {}, [this, replaces](const Status& now) {
+    if (may_follow_late_ && primary_->Follows()) return true;
     KVD_CHECK_MSG(now.role().kind() == v1::ClusterRole::PRIMARY, now.ShortDebugString());
     return !now.replacement_pending() && now.other_primaries().empty() == replaces;
   });
