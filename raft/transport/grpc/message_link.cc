@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "raft/core/types.h"
 #include "raft/transport/wire/wire.h"
@@ -15,8 +16,6 @@ namespace {
 constexpr Duration kAtOnce = std::chrono::microseconds(100);
 // How long a read waits for a batch to be sent, when nothing is expected.
 constexpr Duration kPutOffMax = milliseconds(1);
-// A batch of so many bytes is announced: it may hold up the answers behind it for long.
-constexpr size_t kAnnouncedBytesMin = 1 << 20;
 // How often a stream that is not sent on, or not yet, looks whether it is.
 constexpr Duration kBeatWithoutQueue = milliseconds(300);
 
