@@ -1,6 +1,7 @@
 """Large values on slow links: each crosses its link about once, and causes no election."""
 import os
 import subprocess
+import time
 import unittest
 
 from rpc import Caller
@@ -21,6 +22,13 @@ class SlowLink(unittest.TestCase):
     def assert_once(self, carried, size=SIZE):
         self.assertGreater(carried, size)
         self.assertLess(carried, 1.5 * size)
+
+    def grow(self, cluster):
+        """Starts two more stores, and returns the bytes that were carried before."""
+        before, cluster.size = cluster.carried(), 3
+        for n in (2, 3):
+            cluster.start(n)
+        return before
 
     def test_a_client_writes_reads_and_watches(self):
         store = self.enterContext(DistantStores(1, rate=RATE))
@@ -51,12 +59,30 @@ class SlowLink(unittest.TestCase):
         # The client may have sent it through a follower.
         self.assertLess(cluster.carried(), 3.5 * SIZE)
 
+    def test_the_log_reaches_new_stores_before_they_vote(self):
+        # The entry needs longer than a stream may go without a confirmation.
+        cluster, size = self.enterContext(DistantStores(1, rate=200_000)), 900_000
+        cluster.ctl("put", "large", "--file", self.value(cluster, size))
+        before = self.grow(cluster)
+        while cluster.carried() - before < 2 * size:
+            group = next(one for one in Caller(cluster.address()).call("Cluster.Status").groups
+                         if one.group_id == 2)
+            self.assertFalse([one for one in group.replicas if one.voter and not one.match_index])
+            time.sleep(0.2)
+        cluster.settle()
+        self.assert_once((cluster.carried() - before) / 2, size)
+
     def test_a_snapshot_reaches_new_stores(self):
         # A chunk needs more than a second.
-        cluster, size = self.enterContext(DistantStores(1, rate=200_000)), 1_000_000
-        cluster.ctl("put", "large", "--file", self.value(cluster, size))
-        before, cluster.size = cluster.carried(), 3
-        for n in (2, 3):
-            cluster.start(n)
+        flags, size = ["--write-buffer-mb", 1, "--log-keep-mb", 1], 2_500_000
+        cluster = self.enterContext(DistantStores(1, *flags, rate=200_000))
+        direct = Caller(cluster.address())
+        for n in range(25):
+            direct.call("Kv.Put", key=b"%d" % n, value=os.urandom(size // 25))
+        until(lambda: direct.call("Kv.Put", key=b"k") and all(
+            group.first_index > 1 for group in direct.call("Cluster.Status").groups
+            if group.group_id == 2))
+        before = self.grow(cluster)
         cluster.settle()
+        self.assertIn("copy=snapshot group=2", cluster.log(1))
         self.assert_once((cluster.carried() - before) / 2, size)

@@ -62,7 +62,9 @@ bool ReplicaChange::IsCarriedOut() const {
 bool ReplicaChange::CaughtUp(ReplicaId learner) const {
   const raft::Core& core = host_->core(group_->group());
   auto it = core.progress().find(learner);
+  // A few entries may be large, so the learner must also have the log up to its own addition.
   return it != core.progress().end() && it->second.state() == raft::Progress::State::kReplicate &&
+         it->second.match() >= core.configuration_index() &&
          it->second.match() + raft::kCaughtUpEntries >= core.commit_index();
 }
 
