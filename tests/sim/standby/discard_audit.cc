@@ -14,6 +14,8 @@ namespace kvd::sim {
 void DiscardAudit::Follow(NodeStore& store) {
   if (world_.state() == nullptr) return;
   const node::StandbyRecord& record = world_.Leader()->node().standby()->record();
+  // A deposed leader has an earlier record, and is the only one after its successor's crash.
+  if (record.discarded_upto() < discarded_upto_) return;
   if (record.discarded_upto() > discarded_upto_) {
     discarded_upto_ = record.discarded_upto();
     Discard& discard = discards_.emplace_back();
