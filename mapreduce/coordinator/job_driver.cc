@@ -113,14 +113,17 @@ void JobDriver::NotStarted(JobId id, const absl::Status& status) {
 }
 
 void JobDriver::CheckDeadline(JobId id, const Entry& entry) {
-  uint64_t deadline = entry.spec->limits.deadline_ms;
+  const uint64_t requested = entry.spec->limits.deadline_ms;
+  const uint64_t deadline =
+      requested != 0 ? requested : leader_.state->settings()[Setting::kDeadlineSecondsMax] * 1'000;
   bool open = entry.job.state == JobState::kPending || entry.job.state == JobState::kRunning;
-  if (!open || deadline == 0 || entry.job.IsResting()) return;
+  if (!open || entry.job.IsResting()) return;
   uint64_t age = MillisOf(leader_.clock) -
                  std::min(MillisOf(leader_.clock), MillisOf(entry.job.run_submitted()));
   if (age < deadline) return;
   steps_->EndJob(id, JobState::kFailed,
-                 absl::StrCat("it did not finish within its deadline of ", deadline, " ms"));
+                 absl::StrCat("it did not finish within its deadline of ", deadline, " ms",
+                              requested == 0 ? " (job-deadline-max-s)" : ""));
 }
 
 void JobDriver::Plan(JobId id, const Entry& entry) {

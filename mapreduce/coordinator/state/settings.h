@@ -49,7 +49,7 @@ inline constexpr std::array<SettingInfo<Setting>, 12> kSettings = {{
     {Setting::kBadRecordsMax, "bad-records-max", 10'000, 0, 100'000,
      "maximum number of bad records that a job may request to skip"},
     {Setting::kDeadlineSecondsMax, "job-deadline-max-s", 30 * 86'400, 1, 366 * 86'400,
-     "maximum deadline that a job may request, in seconds"},
+     "maximum deadline of a job, in seconds; it also applies to jobs that request none"},
     {Setting::kBackupPercent, "backup-percent", 10, 0, 100,
      "speculative attempts for slow tasks, in percent of a phase's tasks, but at least one (0: "
      "none)"},
