@@ -70,7 +70,12 @@ void UsageMeter::Run() {
   if (!replica_.attached || replica_.usage.empty()) return;
   MonotonicTime now = replica_.loop->Now();
   uint64_t millis = std::max(timestamps_->PhysicalMillis(), kRecentHistoryMillis);
-  UsageHorizons horizons{replica_.meta.clock, replica_.meta.safe_point,
+  // Undo windows, backups and jobs hold the safe point back for all users, so their history counts
+  // for none.
+  const auto retention_ms = static_cast<uint64_t>(replica_.retention / milliseconds(1));
+  const Timestamp retained = std::min(TimestampFromMillis(millis - std::min(millis, retention_ms)),
+                                      replica_.meta.etcd.pin());
+  UsageHorizons horizons{replica_.meta.clock, std::max(replica_.meta.safe_point, retained),
                          TimestampFromMillis(millis - kRecentHistoryMillis)};
   std::optional<UsageMap::Due> due = replica_.usage.Next(horizons, now);
   Duration wait = UntilNext(now, kMeterInterval);

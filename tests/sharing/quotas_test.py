@@ -116,7 +116,10 @@ class Quotas(unittest.TestCase):
 
     def test_history_expires(self):
         with Cluster(1, "--retention-s", 2) as store:
-            store.ctl("quota", "set", "", "--history", "1MiB")
+            store.ctl("quota", "set", "k", "--history", "1MiB")
+            # The undo window of another prefix keeps this history too, which must not count.
+            store.ctl("put", "other/k", "v")
+            store.ctl("delete", "--prefix", "other/")
             kv = Caller(store.address())
             for _ in range(4):
                 until(lambda: kv.code("Kv.Put", key=b"k", value=bytes(MIB)) == "OK")

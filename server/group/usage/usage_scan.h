@@ -14,8 +14,8 @@ namespace kvd::shard {
 
 struct UsageHorizons {
   Timestamp now;
-  Timestamp safe_point;
-  Timestamp recent;  // history that arose later is recent
+  Timestamp safe_point;  // history that arose earlier does not count
+  Timestamp recent;      // history that arose later is recent
 };
 
 struct UsageMeasurement {
