@@ -4,6 +4,7 @@
 #include <boost/beast/http/parser.hpp>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "server/http/http_limits.h"
 
@@ -40,6 +41,19 @@ std::string PathOf(beast::string_view target) {
   return slash == std::string::npos ? "/" : path.substr(slash);
 }
 
+// The body would be taken with its other codings, or parsed as the next request (RFC 9112, 6.1).
+absl::Status CheckTransferCoding(const beast::http::fields& header) {
+  std::string codings;
+  for (auto [field, end] = header.equal_range(beast::http::field::transfer_encoding); field != end;
+       ++field)
+    absl::StrAppend(&codings, codings.empty() ? "" : ", ", std::string(field->value()));
+  if (header.count(beast::http::field::transfer_encoding) == 0 ||
+      beast::iequals(codings, "chunked"))
+    return absl::OkStatus();
+  return Malformed(absl::StrCat("bad Transfer-Encoding \"", absl::CHexEscape(codings.substr(0, 64)),
+                                "\": only chunked is supported"));
+}
+
 }  // namespace
 
 struct HttpRequestReader::Message {
@@ -74,9 +88,7 @@ absl::StatusOr<HttpRequestReader::Progress> HttpRequestReader::Parse() {
 
   const auto& header = parser.get();
   if (!had_header && PathOf(header.target()).empty()) return Malformed("bad target");
-  // The body would be parsed as the next request (RFC 9112, 6.3).
-  if (!parser.chunked() && header.count(beast::http::field::transfer_encoding) > 0)
-    return Malformed("bad Transfer-Encoding");
+  if (absl::Status coding = CheckTransferCoding(header); !coding.ok()) return coding;
   if (complete()) return Progress::kComplete;
   bool expects = !had_header && beast::iequals(header[beast::http::field::expect], "100-continue");
   return expects ? Progress::kExpectsContinue : Progress::kNeedsInput;
@@ -119,12 +131,9 @@ HttpFraming HttpRequestReader::framing() const {
           .header_only = header.method() == beast::http::verb::head};
 }
 
-HttpRequest HttpRequestReader::Take() {
-  auto message = std::exchange(message_, std::make_unique<Message>(body_bytes_max_));
-  const auto& header = message->parser.get();
-  HttpRequest request{.method = std::string(header.method_string()),
-                      .path = PathOf(header.target()),
-                      .body = std::move(message->body)};
+HttpRequest HttpRequestReader::Head() const {
+  const auto& header = message_->parser.get();
+  HttpRequest request{.method = std::string(header.method_string()), .path = path()};
   if (size_t mark = header.target().find('?'); mark != beast::string_view::npos)
     request.query = std::string(header.target().substr(mark + 1));
   for (const auto& field : header) {
@@ -132,6 +141,26 @@ HttpRequest HttpRequestReader::Take() {
                                 std::string(field.value()));
   }
   return request;
+}
+
+HttpRequest HttpRequestReader::Take() {
+  HttpRequest request = Head();
+  request.body = std::move(message_->body);
+  message_ = std::make_unique<Message>(body_bytes_max_);
+  return request;
+}
+
+std::string HttpRequestReader::path() const { return PathOf(message_->parser.get().target()); }
+
+std::string_view HttpRequestReader::chunked_body() const {
+  const bool chunked = message_->parser.is_header_done() && message_->parser.chunked();
+  return chunked ? std::string_view(message_->body) : std::string_view();
+}
+
+void HttpRequestReader::Consume(size_t bytes) {
+  message_->body.erase(0, bytes);
+  // Beast counts the limit down with each chunk.
+  message_->parser.body_limit(body_bytes_max_.value_or(0));
 }
 
 void HttpRequestReader::Discard() {

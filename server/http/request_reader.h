@@ -31,6 +31,14 @@ class HttpRequestReader {
   HttpFraming framing() const;
   HttpRequest Take();
 
+  // For a body that is handled while it arrives. These require that the header is complete.
+  HttpRequest Head() const;
+  std::string path() const;
+  // Removes the start of the body, and restarts its limit.
+  void Consume(size_t bytes);
+  // The part of the body that has arrived, if it is chunked; otherwise empty.
+  std::string_view chunked_body() const;
+
   // Frees the incomplete request. The reader is unusable afterwards.
   void Discard();
 
