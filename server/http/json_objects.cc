@@ -51,7 +51,8 @@ JsonObjects SplitObjects(std::string_view body) {
     if ((c == '}' || c == ']') && --depth == 0)
       split.objects.push_back(body.substr(begin, at + 1 - begin));
   }
-  if (depth > 0) split.rest = absl::InvalidArgumentError("unexpected EOF");
+  split.incomplete = depth > 0;
+  if (split.incomplete) split.rest = absl::InvalidArgumentError("unexpected EOF");
   return split;
 }
 

@@ -19,6 +19,7 @@ struct JsonObjects {
   std::vector<std::string_view> objects;
   // INVALID_ARGUMENT: why the text behind them is no object. RESOURCE_EXHAUSTED: a limit above.
   absl::Status rest;
+  bool incomplete = false;  // that text is the start of an object
 };
 JsonObjects SplitObjects(std::string_view body);
 

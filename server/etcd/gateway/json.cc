@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/etcd/api/methods.h"
+#include "server/http/json_objects.h"
 
 namespace kvd::etcd {
 namespace {
@@ -49,9 +50,18 @@ absl::Status CheckEnums(const protobuf::Descriptor* type, const protobuf::Struct
   return absl::OkStatus();
 }
 
-}  // namespace
+// Removes the escapes \n and \r.
+std::string WithoutLineBreaks(std::string_view json) {
+  std::string joined;
+  for (size_t at = 0; at < json.size(); ++at) {
+    const std::string_view next = json.substr(at, json[at] == '\\' ? 2 : 1);
+    if (next != "\\n" && next != "\\r") joined += next;
+    at += next.size() - 1;
+  }
+  return joined;
+}
 
-absl::StatusOr<MessagePtr> ParseRequest(const protobuf::Descriptor* type, std::string_view object) {
+absl::StatusOr<MessagePtr> ParseExactly(const protobuf::Descriptor* type, std::string_view object) {
   MessagePtr request = NewMessage(type);
   if (ParseJson(object, /*ignore_unknown=*/false, request.get()).ok()) return request;
   // With unknown fields Protobuf ignores unknown names of enums too: a comparison with a misspelt
@@ -62,6 +72,36 @@ absl::StatusOr<MessagePtr> ParseRequest(const protobuf::Descriptor* type, std::s
   if (status.ok()) status = CheckEnums(type, fields);
   if (!status.ok()) return status;
   return request;
+}
+
+}  // namespace
+
+absl::StatusOr<MessagePtr> ParseRequest(const protobuf::Descriptor* type, std::string_view object) {
+  absl::StatusOr<MessagePtr> request = ParseExactly(type, object);
+  if (request.ok()) return request;
+  // Go ignores line breaks in base64, and Protobuf does not. In a request that has bytes, no valid
+  // text has a line break.
+  const std::string joined = WithoutLineBreaks(object);
+  return joined.size() == object.size() ? std::move(request) : ParseExactly(type, joined);
+}
+
+StreamedRequests ParseStreamed(const protobuf::Descriptor* type, std::string_view body) {
+  // The text of an incomplete request is searched again whenever it grows.
+  constexpr size_t kIncompleteBytesMax = 256 << 10;
+  const service::JsonObjects split = service::SplitObjects(body);
+  StreamedRequests parsed{.malformed = !split.rest.ok() && !split.incomplete};
+  for (std::string_view object : split.objects) {
+    absl::StatusOr<MessagePtr> request = ParseRequest(type, object);
+    if (!request.ok()) {
+      parsed.malformed = true;
+      break;
+    }
+    parsed.requests.push_back(*std::move(request));
+    parsed.bytes = static_cast<size_t>(object.data() + object.size() - body.data());
+  }
+  if (split.rest.ok()) parsed.bytes = body.size();
+  parsed.malformed = parsed.malformed || body.size() - parsed.bytes > kIncompleteBytesMax;
+  return parsed;
 }
 
 absl::StatusOr<std::string> FormatMessage(const protobuf::Descriptor* type,

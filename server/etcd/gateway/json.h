@@ -14,6 +14,14 @@ namespace kvd::etcd {
 absl::StatusOr<MessagePtr> ParseRequest(const google::protobuf::Descriptor* type,
                                         std::string_view object);
 
+// The complete requests at the start of a body that is still arriving.
+struct StreamedRequests {
+  std::vector<MessagePtr> requests;
+  size_t bytes = 0;        // of their text
+  bool malformed = false;  // the text after them cannot become a request
+};
+StreamedRequests ParseStreamed(const google::protobuf::Descriptor* type, std::string_view body);
+
 // `serialized`: a message of that type in Protobuf's binary format.
 absl::StatusOr<std::string> FormatMessage(const google::protobuf::Descriptor* type,
                                           const std::string& serialized);
