@@ -533,3 +533,12 @@ groups:
           summary: "Queries on the collection's indexes may miss records, and its unique indexes may admit duplicates. Repair the collection, which is safe beside its writers."
           command: "kvctl collection repair --help"
           runbook: "runbook.md#collectionneedsrepair"
+      - alert: ClientNearLimit
+        expr: max by (job, store) (kvd_trouble{trouble="client-near-limit"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Store {{ $labels.store }}: A user holds at least 90 % of its share of connections, watches, leases or other objects. At the limit, it gets no further ones; other users are not affected. Look for a leak in its program, or raise --memory-mb."
+          command: "kvctl top"
+          runbook: "runbook.md#clientnearlimit"

@@ -64,7 +64,9 @@ inline constexpr uint32_t kSuccessorClusterVersion = 24;
 inline constexpr uint32_t kPrimaryClockClusterVersion = 24;
 inline constexpr uint32_t kSavedKeysClusterVersion = 24;
 inline constexpr uint32_t kHeartbeatBypassClusterVersion = 24;
-inline constexpr uint32_t kProgramClusterVersion = 24;
+// etcd's leases have owners, and tokens can renew them after their own end.
+inline constexpr uint32_t kLeaseOwnerTokenClusterVersion = 25;
+inline constexpr uint32_t kProgramClusterVersion = 25;
 
 struct ClusterIdentity {
   uint32_t version = kFirstClusterVersion;  // in force

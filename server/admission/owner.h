@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "server/admission/cost.h"
+#include "server/admission/holdings.h"
 #include "server/admission/pauses.h"
 #include "server/admission/working_memory.h"
 #include "server/admission/write_window.h"
@@ -105,6 +106,8 @@ struct Connection : std::enable_shared_from_this<Connection> {
   std::shared_ptr<RequestQueue> queue;
   std::shared_ptr<Owner> owner;
   std::string address;
+  std::string holder;    // of its objects in Holdings
+  absl::Status refusal;  // of all its calls, if the holder has too many connections
   std::array<std::list<Task>, kWorkClasses> waiting;
   size_t read_bytes = 512 << 10;  // the expected response to a read of values
   size_t last_read_bytes = 0;

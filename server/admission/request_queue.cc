@@ -27,6 +27,16 @@ size_t WindowOf(const Owner& owner, size_t limit) {
   return owner.twin == nullptr ? limit : limit - std::min(RecentWrites(*owner.twin), limit / 2);
 }
 
+// A client can open any number of connections, so anonymous ones count for their host.
+std::string HolderOf(const Connection& connection) {
+  switch (connection.owner->kind) {
+    case OwnerKind::kUser: return HolderOfUser(connection.owner->name);
+    case OwnerKind::kKeyspace: return "keyspace:" + connection.owner->name;
+    case OwnerKind::kConnection: return HolderOfAddress(connection.address);
+    default: return "";
+  }
+}
+
 // The stream of another store only queues its items for their owners.
 bool IsRelay(const Owner& owner) {
   return owner.kind == OwnerKind::kForwarded &&
@@ -46,7 +56,9 @@ RequestQueue::RequestQueue(Loop* loop, const QueueOptions& options)
 ConnectionPtr RequestQueue::Connect(OwnerKind kind, std::string_view name,
                                     std::string_view address) {
   const ConnectionPtr& connection = table_.Find(kind, name, address);
-  if (connection->queue != nullptr) return connection;
+  if (connection->queue != nullptr && connection->refusal.ok()) return connection;
+  connection->holder = HolderOf(*connection);
+  if (options_.claim) connection->refusal = options_.claim(connection->address, connection->holder);
   connection->queue = shared_from_this();
   if (sweep_timer_ == nullptr && !draining_)
     sweep_timer_ = loop_->After(kSweepInterval, [this] { Sweep(); });

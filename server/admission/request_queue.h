@@ -31,8 +31,11 @@ struct QueueOptions {
   size_t working_bytes = 512 << 20;
   // For waiting requests and unsent messages, which are in memory before they can be admitted.
   size_t buffer_bytes = 1 << 30;
-  // The part of those buffers that an idle stream takes.
-  size_t stream_bytes = 0;
+  // Shared by the store's loops.
+  std::shared_ptr<Holdings> holdings = std::make_shared<Holdings>(Holdings::Capacities());
+  // Charges a network connection to the holder of its first call, or to nobody if `holder` is
+  // empty. Returns the refusal if that holder has too many.
+  std::function<absl::Status(const std::string& address, const std::string& holder)> claim;
   Duration slow_after{0};  // zero: slow requests are not logged
   // Closes the connection of a client whose unread response blocks other requests.
   std::function<void(const std::string& address)> disconnect;
@@ -85,6 +88,7 @@ class RequestQueue : public std::enable_shared_from_this<RequestQueue> {
   void Clear();
 
   const OwnerTable& table() const { return table_; }
+  Holdings& holdings() const { return *options_.holdings; }
   RefusalPacer& refusals() { return refusals_; }
   SlowLog& slow_log() { return slow_log_; }
   // Buffers and working memory.

@@ -21,9 +21,8 @@ Ticket::~Ticket() {
 // An owner may use three quarters of the buffers that the others leave, and always a few calls.
 size_t Ticket::BufferShare() const {
   constexpr size_t kShareMin = 128 << 10;
-  size_t all = queue().options_.buffer_bytes;
-  size_t of_others = std::min(all, queue().buffered_ - owner().buffered_bytes);
-  return std::max(kShareMin, (all - of_others) / 4 * 3);
+  return std::max<size_t>(kShareMin, ShareOf(queue().options_.buffer_bytes,
+                                             queue().buffered_ - owner().buffered_bytes));
 }
 
 absl::Status Ticket::CheckBuffers(size_t more) const {
@@ -33,7 +32,6 @@ absl::Status Ticket::CheckBuffers(size_t more) const {
   if (owner().buffered_bytes < BufferShare() / 2 &&
       queue().buffered_ < queue().options_.buffer_bytes)
     return absl::OkStatus();
-  ++connection_->usage.rejected;
   return BusyError(
       absl::StrCat("the open calls and unread responses of this ",
                    owner().kind == OwnerKind::kUser ? "user" : "client", " hold ",
@@ -50,15 +48,10 @@ void Ticket::ReturnBuffers(size_t bytes) {
   queue().buffered_ -= bytes;
 }
 
-// A client can open a connection for each stream, so anonymous streams count for their host.
 StreamMemory::Stream& Ticket::unsent() {
   if (unsent_ == nullptr) {
-    const std::string& address = connection_->address;
-    unsent_ = std::make_unique<StreamMemory::Stream>(&queue().stream_memory_,
-                                                     owner().kind == OwnerKind::kConnection
-                                                         ? address.substr(0, address.rfind(':'))
-                                                         : absl::StrCat(owner().id),
-                                                     &address);
+    unsent_ = std::make_unique<StreamMemory::Stream>(&queue().stream_memory_, connection_->holder,
+                                                     &connection_->address);
   }
   return *unsent_;
 }
@@ -95,6 +88,7 @@ void Ticket::AwaitStreamRoom(Task task) {
 absl::Status Ticket::OpenCall(const Cost& cost) {
   ++connection_->usage.requests;
   connection_->usage.received_bytes += cost.bytes;
+  if (!connection_->refusal.ok()) return connection_->refusal;
   bool reserved = cost.work == WorkClass::kRenewal && HasRenewalReserve();
   absl::Status status = reserved ? absl::OkStatus() : CheckBuffers(kCallBytes + cost.bytes);
   if (status.ok()) AddBuffers(kCallBytes + cost.bytes);
@@ -102,17 +96,23 @@ absl::Status Ticket::OpenCall(const Cost& cost) {
 }
 
 absl::Status Ticket::OpenStream(std::string_view method, bool renews) {
+  if (!connection_->refusal.ok()) return connection_->refusal;
+  absl::StatusOr<Holdings::Hold> hold = Take(renews ? Held::kRequestStreams : Held::kStreams);
+  if (!hold.ok()) return hold.status();
+  stream_hold_ = *std::move(hold);
+  ListStream(method);
+  return absl::OkStatus();
+}
+
+void Ticket::ListStream(std::string_view method) {
   KVD_CHECK(stream_.empty());
-  size_t bytes = queue().options_.stream_bytes;
-  // Idle streams must leave buffers for the owner's requests.
-  absl::Status status = bytes == 0 || (renews && HasRenewalReserve())
-                            ? absl::OkStatus()
-                            : CheckBuffers(BufferShare() / 8);
-  if (!status.ok()) return status;
-  AddBuffers(bytes);
   stream_ = method;
   ++connection_->streams[method];
-  return status;
+}
+
+void Ticket::NoteOutcome(const absl::Status& status) const {
+  if (absl::IsResourceExhausted(status) || ReasonOf(status) == ErrorReason::kLimitExceeded)
+    ++connection_->usage.rejected;
 }
 
 void Ticket::Admit(const Cost& cost, Task task) {

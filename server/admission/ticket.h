@@ -26,10 +26,17 @@ class Ticket {
   Owner& owner() const { return *connection_->owner; }
   RequestQueue& queue() const { return *connection_->queue; }
 
-  // A call begins with one of these two. Busy if the owner's buffers are full.
+  // A call begins with one of these two. Busy if the owner is at a limit.
   absl::Status OpenCall(const Cost& cost);
-  // `method` outlives the queue. A stream that can renew leases may use a reserve.
+  // `method` outlives the queue. Streams that can renew leases have a limit of their own.
   absl::Status OpenStream(std::string_view method, bool renews = false);
+  // Instead of OpenStream, for a stream that has its own hold.
+  void ListStream(std::string_view method);
+  absl::StatusOr<Holdings::Hold> Take(Held kind, uint64_t size = 1) const {
+    return queue().holdings().Take(kind, connection_->holder, size);
+  }
+  // Counts the end of a call, or an item of a stream, if it is a refusal.
+  void NoteOutcome(const absl::Status& status) const;
 
   // Runs `task` once the request has its slot and `cost.memory`.
   void Admit(const Cost& cost, Task task);
@@ -56,6 +63,8 @@ class Ticket {
   // For the messages that a stream queues. CheckBuffers is Busy if `more` bytes do not fit.
   bool HasBuffers(size_t more) const { return owner().buffered_bytes + more <= BufferShare(); }
   absl::Status CheckBuffers(size_t more) const;
+  // Renewals may exceed the share by a little, so that other requests cannot make leases expire.
+  bool HasRenewalReserve() const { return owner().buffered_bytes < BufferShare() + (4 << 20); }
   void AddBuffers(size_t bytes) {
     buffered_ += bytes;
     owner().buffered_bytes += bytes;
@@ -78,8 +87,6 @@ class Ticket {
   static constexpr Duration kWaitNoticed = milliseconds(2);
 
   size_t BufferShare() const;
-  // Renewals may exceed the share by a little, so that other requests cannot make leases expire.
-  bool HasRenewalReserve() const { return owner().buffered_bytes < BufferShare() + (4 << 20); }
   void NoteWait(MonotonicTime since);
   StreamMemory::Stream& unsent();
 
@@ -87,6 +94,7 @@ class Ticket {
   WorkingMemory::Reservation memory_;
   std::unique_ptr<StreamMemory::Stream> unsent_;  // created on its first use
   std::weak_ptr<bool> awaited_turn_;              // of AwaitStreamRoom
+  Holdings::Hold stream_hold_;
   RequestQueue::Slot slot_;
   size_t buffered_ = 0;
   size_t small_response_ = 0;  // a part of buffered_

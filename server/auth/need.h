@@ -44,6 +44,7 @@ struct Need {
   std::vector<uint64_t> leases = {};  // the caller must have access to them: lease_access.h
   LeaseUse lease_use = LeaseUse::kAttach;
   std::shared_ptr<std::deque<std::string>> derived_keys = nullptr;
+  bool admits_former_user = false;  // the caller checks that it renews only that user's leases
 };
 
 // A message that is no declared request is for stores alone. A JobSpec needs what its job does.

@@ -36,6 +36,9 @@ struct Peer {
   acl::Level level = acl::Level::kAnybody;    // calls up to this level need no further check
   std::shared_ptr<const acl::Rights> rights;  // null unless it is a user, and users are on
   absl::Status refusal;                       // of other calls, without `rights`
+  // The user of a token that has expired, or is `superseded` by a new password; otherwise null.
+  std::shared_ptr<const acl::Rights> former_user;
+  bool superseded = false;
   uint64_t user_id = 0;
   std::string etcd_keyspace;  // of its user; empty: any
   std::string audit_fields;

@@ -18,4 +18,10 @@ inline admission::ConnectionPtr ConnectionOf(admission::RequestQueue& queue, con
   return queue.Connect(OwnerKind::kConnection, peer.address, peer.address);
 }
 
+// The same for the objects that are counted before a call has an owner.
+inline std::string HolderOf(const Peer& peer) {
+  return peer.rights != nullptr ? HolderOfUser(peer.name)
+                                : admission::HolderOfAddress(peer.address);
+}
+
 }  // namespace kvd::service

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "proto/foundation/encoding/codec.h"
 #include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "proto/types/table_descriptor.h"
@@ -145,6 +146,13 @@ absl::Status Rights::CountRequest(MonotonicTime now) const {
   return absl::OkStatus();
 }
 
+uint64_t Rights::credential() const {
+  // The first bytes of the salt.
+  return IsPasswordHash(password_hash_)
+             ? Reader(std::string_view(password_hash_).substr(1)).Fixed64()
+             : 0;
+}
+
 bool Rights::CountKeepAlive(MonotonicTime now) const {
   if (keep_alives_.Wait(now) != Duration::zero()) return false;
   keep_alives_.Charge(1, now);
@@ -165,23 +173,37 @@ const Rights* Rules::Find(const std::string& user) const {
   return found == users_.end() ? nullptr : &found->second;
 }
 
-std::string Rules::MakeToken(const Rights& user, uint64_t end_ms) const {
+std::string Rules::MakeToken(const Rights& user, uint64_t end_ms, bool with_identity) const {
+  constexpr size_t kIdentityBytes = 16;
   std::string name =
       IsPlainUserName(user.name()) ? user.name() : "%" + absl::WebSafeBase64Escape(user.name());
   std::string claim = absl::StrCat(name, ":", end_ms, ":");
-  return claim + absl::BytesToHexString(Sign(token_key_, claim + user.password_hash()));
+  std::string token =
+      claim + absl::BytesToHexString(Sign(token_key_, claim + user.password_hash()));
+  if (!with_identity) return token;
+  const std::string identity = Sign(token_key_, absl::StrCat(claim, "id:", user.id()));
+  return absl::StrCat(token, ":", absl::BytesToHexString(identity.substr(0, kIdentityBytes)));
+}
+
+Rules::Token Rules::ReadToken(const std::string& token) const {
+  std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits(':', 3));
+  Token read;
+  if (parts.size() < 3 || !absl::SimpleAtoi(parts[1], &read.end_ms)) return {};
+  std::string name = parts[0];
+  if (name.starts_with('%') && !absl::WebSafeBase64Unescape(parts[0].substr(1), &name)) return {};
+  read.user = Find(name);
+  if (read.user == nullptr) return {};
+  const bool with_identity = parts.size() == 4;
+  const std::string current = MakeToken(*read.user, read.end_ms, with_identity);
+  if (!read.user->password_hash().empty() && SameSecret(token, current)) return read;
+  read.superseded = true;
+  return with_identity && SameSecret(parts[3], current.substr(current.rfind(':') + 1)) ? read
+                                                                                       : Token();
 }
 
 const Rights* Rules::FindByToken(const std::string& token, uint64_t now_ms) const {
-  std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits(':', 2));
-  uint64_t end_ms = 0;
-  if (parts.size() != 3 || !absl::SimpleAtoi(parts[1], &end_ms) || end_ms <= now_ms) return nullptr;
-  std::string name = parts[0];
-  if (name.starts_with('%') && !absl::WebSafeBase64Unescape(parts[0].substr(1), &name))
-    return nullptr;
-  const Rights* user = Find(name);
-  if (user == nullptr || user->password_hash().empty()) return nullptr;
-  return SameSecret(token, MakeToken(*user, end_ms)) ? user : nullptr;
+  const Token read = ReadToken(token);
+  return read.superseded || read.end_ms <= now_ms ? nullptr : read.user;
 }
 
 }  // namespace kvd::acl

@@ -2,7 +2,8 @@
 // users' rate limits; thread-safe.
 //
 //   token = user ":" end (decimal milliseconds) ":" hexadecimal signature of both and of the
-//           user's password hash
+//           user's password hash; from cluster version 25 also ":" and a signature of both and of
+//           the user's ID, which outlasts a change of the password
 //   user  = a plain name, or "%" and the name in base64url
 #pragma once
 
@@ -42,6 +43,8 @@ class Rights {
   std::string owner() const { return MakeOwner(name_, id_); }
   bool Is(const std::string& name, uint64_t id) const { return name == name_ && id == id_; }
   const std::string& password_hash() const { return password_hash_; }
+  // Changes whenever the password is set, and reveals nothing about it.
+  uint64_t credential() const;
   const std::string& etcd_keyspace() const { return etcd_keyspace_; }
   bool admin() const { return admin_; }
   bool monitors() const { return admin_ || monitor_; }
@@ -80,9 +83,16 @@ class Rules {
   const Rights* Find(const std::string& user) const;
 
   // Times are the controller's, in milliseconds since the Unix epoch.
-  std::string MakeToken(const Rights& user, uint64_t end_ms) const;
+  std::string MakeToken(const Rights& user, uint64_t end_ms, bool with_identity = false) const;
   // Null unless the token is valid at that time.
   const Rights* FindByToken(const std::string& token, uint64_t now_ms) const;
+
+  struct Token {
+    const Rights* user = nullptr;  // null unless the token was issued to an existing user
+    uint64_t end_ms = 0;
+    bool superseded = false;  // by a change of the password
+  };
+  Token ReadToken(const std::string& token) const;
 
  private:
   const bool enabled_;

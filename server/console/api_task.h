@@ -1,7 +1,7 @@
 // Writes the responses of one call as JSON. Lives on the HTTP server's thread.
 #pragma once
 
-#include "server/admission/open_calls.h"
+#include "server/admission/holdings.h"
 #include "server/console/api_json.h"
 #include "server/console/local_call.h"
 #include "server/http/http_handler.h"
@@ -12,7 +12,7 @@ service::HttpResponse ErrorResponse(const absl::Status& error);
 
 class ApiTask final : public service::HttpTask {
  public:
-  ApiTask(Method method, std::shared_ptr<LocalCall> call, admission::OpenCalls::Call open)
+  ApiTask(Method method, std::shared_ptr<LocalCall> call, admission::Holdings::Hold open)
       : method_(method), call_(std::move(call)), open_(std::move(open)) {}
   ~ApiTask() override { call_->Cancel(); }
 
@@ -24,7 +24,7 @@ class ApiTask final : public service::HttpTask {
 
   Method method_;
   const std::shared_ptr<LocalCall> call_;
-  const admission::OpenCalls::Call open_;
+  const admission::Holdings::Hold open_;
   std::string unary_response_;
   bool streaming_ = false;
 };

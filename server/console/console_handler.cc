@@ -2,8 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "proto/foundation/base/descriptor_limit.h"
 #include "proto/types/error.h"
+#include "server/auth/peer_owner.h"
 #include "server/console/api_task.h"
 #include "server/console/assets.h"
 #include "server/console/kv/routes.h"
@@ -41,8 +41,7 @@ absl::Status ReadOnlyError(const std::string& action) {
 service::HttpLimits ConsoleHandler::Limits() {
   // curl --limit-rate reads a megabyte at a time, and then sleeps.
   constexpr std::chrono::minutes kSendTimeout(5);
-  return {.connections_max = std::clamp<size_t>(RaiseDescriptorLimit() / 16, 256, 1024),
-          .body_bytes_max = kRequestBytesMax,
+  return {.body_bytes_max = kRequestBytesMax,
           .buffered_bytes_max = 64 << 20,
           .first_request_timeout = service::HttpPages::kLimits.first_request_timeout,
           .next_request_timeout = std::chrono::seconds(15),
@@ -53,8 +52,16 @@ service::HttpLimits ConsoleHandler::Limits() {
 std::string ConsoleHandler::OwnerOf(service::Peer peer) const {
   peer.began = loop_->Now();
   gate_->Resolve(&peer);
-  return peer.rights != nullptr ? "user " + peer.name
-                                : "host " + peer.address.substr(0, peer.address.rfind(':'));
+  return service::HolderOf(peer);
+}
+
+// Streams have a limit of their own, so that idle watches do not block the console.
+absl::StatusOr<admission::Holdings::Hold> ConsoleHandler::OpenCall(const std::string& owner,
+                                                                   bool stream) const {
+  using admission::Held;
+  auto hold = holdings_->Take(stream ? Held::kHttpStreams : Held::kHttpCalls, owner);
+  if (!hold.ok()) holdings_->CountRefusal(owner);
+  return hold;
 }
 
 ConsoleHandler::Result ConsoleHandler::Handle(const service::HttpRequest& request,
@@ -91,7 +98,7 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
                         {{"Allow", "POST"}}};
   }
   std::string owner = OwnerOf(*peer);
-  auto open = open_calls_.Open(owner, (*method)->server_streaming());
+  auto open = OpenCall(owner, (*method)->server_streaming());
   if (!open.ok()) return ErrorResponse(open.status());
   auto message = ParseRequest(*method, request.body);
   if (!message.ok()) return ErrorResponse(message.status());
@@ -107,7 +114,7 @@ ConsoleHandler::Result ConsoleHandler::StartExchange(const service::HttpRequest&
   absl::StatusOr<service::Peer> peer = AdmitKvRequest(request);
   if (!peer.ok()) return KvErrorResponse({peer.status()});
   std::string owner = OwnerOf(*peer);
-  auto open = open_calls_.Open(owner, /*stream=*/false);
+  auto open = OpenCall(owner, /*stream=*/false);
   if (!open.ok()) return KvErrorResponse({open.status()});
   KvRoute route = RouteKvRequest(request);
   if (const auto* failure = std::get_if<KvFailure>(&route)) return KvErrorResponse(*failure);

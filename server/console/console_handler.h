@@ -6,7 +6,7 @@
 
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
-#include "server/admission/open_calls.h"
+#include "server/admission/holdings.h"
 #include "server/admission/response_turns.h"
 #include "server/console/api_json.h"
 #include "server/console/local_call.h"
@@ -21,12 +21,14 @@ class ConsoleHandler final : public service::HttpHandler {
 
   // `channel` is in-process. `loop` runs until the HTTP server has stopped.
   ConsoleHandler(CqLoop* loop, const service::Gate* gate, std::shared_ptr<grpc::Channel> channel,
-                 bool read_only, service::HttpPages::Pages pages)
+                 bool read_only, service::HttpPages::Pages pages,
+                 std::shared_ptr<admission::Holdings> holdings)
       : loop_(loop),
         gate_(gate),
         channel_(std::move(channel)),
         read_only_(read_only),
-        pages_(std::move(pages)) {}
+        pages_(std::move(pages)),
+        holdings_(std::move(holdings)) {}
 
   Result Handle(const service::HttpRequest& request, const Wake& wake) override;
   service::HttpResponse Reject(const absl::Status& error) override { return pages_.Reject(error); }
@@ -42,13 +44,14 @@ class ConsoleHandler final : public service::HttpHandler {
 
   // The user, or the host without authentication.
   std::string OwnerOf(service::Peer peer) const;
+  absl::StatusOr<admission::Holdings::Hold> OpenCall(const std::string& owner, bool stream) const;
 
   CqLoop* const loop_;
   const service::Gate* const gate_;
   const std::shared_ptr<grpc::Channel> channel_;
   const bool read_only_;
   service::HttpPages pages_;
-  admission::OpenCalls open_calls_{Limits().connections_max};
+  const std::shared_ptr<admission::Holdings> holdings_;
   // Used on the loop.
   std::shared_ptr<admission::ResponseTurns> response_turns_ =
       std::make_shared<admission::ResponseTurns>();

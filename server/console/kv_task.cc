@@ -47,7 +47,7 @@ service::HttpResponse KvErrorResponse(const KvFailure& failure) {
   return MadeInert(std::move(response));
 }
 
-KvTask::KvTask(KvExchangePtr exchange, StartCall start, admission::OpenCalls::Call open)
+KvTask::KvTask(KvExchangePtr exchange, StartCall start, admission::Holdings::Hold open)
     : exchange_(std::move(exchange)),
       start_(std::move(start)),
       open_(std::move(open)),

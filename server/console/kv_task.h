@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "server/admission/open_calls.h"
+#include "server/admission/holdings.h"
 #include "server/console/api_json.h"
 #include "server/console/kv/exchange.h"
 #include "server/console/local_call.h"
@@ -21,7 +21,7 @@ class KvTask final : public service::HttpTask {
   using StartCall =
       std::function<std::shared_ptr<LocalCall>(Method, const google::protobuf::Message&)>;
 
-  KvTask(KvExchangePtr exchange, StartCall start, admission::OpenCalls::Call open);
+  KvTask(KvExchangePtr exchange, StartCall start, admission::Holdings::Hold open);
   ~KvTask() override { EndCall(); }
 
   void Resume(service::HttpWriter* writer) override;
@@ -36,7 +36,7 @@ class KvTask final : public service::HttpTask {
 
   KvExchangePtr exchange_;
   const StartCall start_;
-  const admission::OpenCalls::Call open_;
+  const admission::Holdings::Hold open_;
   const service::HttpClock::time_point created_at_ = service::HttpClock::now();
   KvCall planned_;
   bool received_ = false;  // a response of the current call

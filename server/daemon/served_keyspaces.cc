@@ -5,6 +5,13 @@
 #include "absl/strings/str_cat.h"
 
 namespace kvd::server {
+namespace {
+
+bool LeasesHaveOwners(const node::Node& node) {
+  return node.identity().version >= kLeaseOwnerTokenClusterVersion;
+}
+
+}  // namespace
 
 etcd::ViewPtr ServedKeyspaces::MakeView(const node::Node& node, const KeyspaceSpec& spec) {
   auto view = std::make_shared<etcd::KeyspaceView>();
@@ -13,6 +20,7 @@ etcd::ViewPtr ServedKeyspaces::MakeView(const node::Node& node, const KeyspaceSp
   view->store = node.options().store;
   view->spec = spec;
   view->prefix = EtcdPrefixOf(spec.name);
+  view->leases_have_owners = LeasesHaveOwners(node);
   return view;
 }
 
@@ -43,6 +51,7 @@ ServedKeyspaces::Specs ServedKeyspaces::Wanted() const {
 
 void ServedKeyspaces::Update() {
   e_.directory->complete = e_.node->routing().version() != Timestamp();
+  e_.directory->tokens.set_idle_time_max(e_.node->token_lifetime());
   Specs wanted = Wanted();
   for (auto it = served_.begin(); it != served_.end();) {
     auto& [name, served] = *it;
@@ -64,6 +73,7 @@ void ServedKeyspaces::Update() {
   for (const auto& [name, spec] : wanted) {
     if (!served_.contains(name)) Add(spec);
     Listen(&served_.at(name));
+    served_.at(name).view->leases_have_owners = LeasesHaveOwners(*e_.node);
   }
 }
 

@@ -22,6 +22,7 @@
 #include "server/daemon/store_jobs.h"
 #include "server/daemon/store_pages.h"
 #include "server/daemon/store_services.h"
+#include "server/grpc/transport/client_connections.h"
 
 namespace kvd::server {
 
@@ -37,9 +38,12 @@ struct Server::Parts {
   // On the loop: all that acts by itself, or answers.
   absl::Status Begin();
   void CollectMetrics();  // on the loop
+  service::PortSecurity PortRules();
 
   const ServerOptions options;
   service::Metrics metrics;
+  const std::shared_ptr<admission::Holdings> holdings = MakeHoldings(options);
+  service::ClientConnections connections{holdings};
   std::unique_ptr<StoreSecurity> security;
   std::unique_ptr<StoreFiles> files;
   std::unique_ptr<LoopThread> loop;  // the store's own
@@ -72,10 +76,16 @@ absl::Status Server::Parts::Open() {
   absl::Status taken =
       options.etcd.listen.empty() ? absl::OkStatus() : port->TakeEtcd(options.etcd.listen);
   if (!taken.ok()) return taken;
-  auto http = StorePages::TakePort(options, security->ports());
+  auto http = StorePages::TakePort(options, PortRules());
   if (!http.ok()) return http.status();
   absl::Status opened = OpenStorage();
   return opened.ok() ? Serve(*std::move(http)) : opened;
+}
+
+service::PortSecurity Server::Parts::PortRules() {
+  service::PortSecurity rules = security->ports();
+  rules.admit = [this](int fd) { return connections.Add(fd); };
+  return rules;
 }
 
 absl::Status Server::Parts::OpenStorage() {
@@ -131,7 +141,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                                  store->rebuild()->rebuilder(),
                                  security.get(),
                                  &stalls,
-                                 InstallAdmission(options, on, group_loops)};
+                                 InstallAdmission(options, on, group_loops, holdings, &connections),
+                                 &connections};
   services = std::make_unique<StoreServices>(sources);
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
   std::vector<grpc::Service*> all = services->all();
@@ -139,11 +150,11 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
     etcd = std::make_unique<StoreEtcd>(options, sources, services.get(), port.get());
     all.push_back(etcd->service());
     absl::Status opened = etcd->OpenGateway(
-        port.get(), security->ports(), [this] { return pages->RenderMetrics(); },
+        port.get(), PortRules(), [this](const auto& peer) { return pages->RenderMetrics(peer); },
         [this] { return store->node()->role().kind(); });
     if (!opened.ok()) return opened;
   }
-  absl::Status served = port->Serve(all, security->ports());
+  absl::Status served = port->Serve(all, PortRules());
   if (!served.ok()) return served;
   pages = std::make_unique<StorePages>(
       std::move(http),
@@ -152,7 +163,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                           [this] { return store->node()->role().kind(); },
                           [this] { CollectMetrics(); },
                           options.console == "off" ? nullptr : port->InProcessChannel(),
-                          options.console == "read-only", services->own_gate()});
+                          options.console == "read-only", services->own_gate(), holdings});
   return absl::OkStatus();
 }
 

@@ -55,6 +55,10 @@ node::NodeOptions NodeOptionsOf(const Store::Environment& e, const DiskRoom* dis
   node.background_bytes_per_second = e.options.background_rate_mb << 20;
   node.labels = LabelsOf(e.options);
   node.disk_space = [disk] { return disk->Space(); };
+  service::DispatcherOptions& limits = node.dispatcher;
+  limits.leases = CountInMemoryShare(e.options, limits.leases, 320, 16);
+  limits.etcd_leases = CountInMemoryShare(e.options, limits.etcd_leases, 320, 16);
+  limits.watch.polls_max = CountInMemoryShare(e.options, limits.watch.polls_max, 2 << 10, 16);
   node.cpu_pressure = CpuPressure;
   node.controller.silence_min = GoneAfter(e.options);
   return node;

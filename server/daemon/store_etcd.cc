@@ -120,7 +120,7 @@ StoreEtcd::~StoreEtcd() = default;
 grpc::Service* StoreEtcd::service() { return parts_->grpc->service(); }
 
 absl::Status StoreEtcd::OpenGateway(GrpcPort* port, const service::PortSecurity& security,
-                                    std::function<std::string()> metrics,
+                                    std::function<std::string(const service::HttpPeer&)> metrics,
                                     std::function<v1::ClusterRole::Kind()> role) {
   etcd::KeyspaceRouter& router = parts_->own.router;
   auto started = service::HttpServer::Start("etcd-gateway", security, etcd::Gateway::kLimits);

@@ -10,6 +10,7 @@
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/grpc_port.h"
 #include "server/daemon/store_services.h"
+#include "server/http/http_message.h"
 
 namespace kvd::server {
 
@@ -26,7 +27,7 @@ class StoreEtcd {
   // the store's loop. Before the port serves. The functions are called on its thread, from Start
   // on.
   absl::Status OpenGateway(GrpcPort* port, const service::PortSecurity& security,
-                           std::function<std::string()> metrics,
+                           std::function<std::string(const service::HttpPeer&)> metrics,
                            std::function<v1::ClusterRole::Kind()> role);
   // Closes the gateway's connections. After the port has stopped, and before the loops do.
   void CloseGateway();

@@ -4,7 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "proto/types/role_text.h"
 #include "server/console/console_handler.h"
 #include "server/daemon/monitoring/logging.h"
@@ -18,6 +20,16 @@ using Page = service::HttpResponse;
 
 // A page waits so long for the loop.
 constexpr auto kCollectMax = std::chrono::seconds(2);
+
+// Removes the series whose labels have a user's name or a key.
+std::string WithoutNames(const std::string& metrics) {
+  std::string kept;
+  for (absl::string_view line : absl::StrSplit(metrics, '\n', absl::SkipEmpty())) {
+    if (!absl::StrContains(line, "owner=\"user:") && !absl::StrContains(line, "prefix=\""))
+      absl::StrAppend(&kept, line, "\n");
+  }
+  return kept;
+}
 
 }  // namespace
 
@@ -42,14 +54,16 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
     : sources_(std::move(sources)), port_(std::move(port)) {
   if (port_ == nullptr) return;
   service::HttpPages::Pages pages;
-  pages["/metrics"] = [this] { return Page{200, "text/plain; version=0.0.4", RenderMetrics()}; };
-  pages["/healthz"] = [this] { return HealthPage(); };
-  pages["/readyz"] = [this] {
+  pages["/metrics"] = [this](const service::HttpPeer& peer) {
+    return Page{200, "text/plain; version=0.0.4", RenderMetrics(peer)};
+  };
+  pages["/healthz"] = [this](const service::HttpPeer&) { return HealthPage(); };
+  pages["/readyz"] = [this](const service::HttpPeer&) {
     Page page = HealthPage();
     if (page.code != 200 || sources_.caught_up()) return page;
     return Page{503, "text/plain", "catching up\n"};
   };
-  pages["/primary"] = [this] {
+  pages["/primary"] = [this](const service::HttpPeer&) {
     const v1::ClusterRole::Kind role = sources_.role();
     const bool primary = role == v1::ClusterRole::PRIMARY;
     if (Page page = HealthPage(); primary && page.code != 200) return page;
@@ -60,12 +74,13 @@ StorePages::StorePages(std::unique_ptr<service::HttpServer> port, Sources source
     return;
   }
   port_->Serve(std::make_unique<console::ConsoleHandler>(sources_.loop, sources_.gate, sources_.api,
-                                                         sources_.read_only, std::move(pages)));
+                                                         sources_.read_only, std::move(pages),
+                                                         sources_.holdings));
 }
 
 // The loop owns the values. While it is busy for over 2 s the last ones are rendered, with their
 // age.
-std::string StorePages::RenderMetrics() {
+std::string StorePages::RenderMetrics(const service::HttpPeer& peer) {
   auto collected = std::make_shared<std::promise<void>>();
   auto done = collected->get_future();
   sources_.loop->Post([this, collected] {
@@ -74,8 +89,11 @@ std::string StorePages::RenderMetrics() {
   });
   done.wait_for(kCollectMax);
   std::chrono::duration<double> age = std::chrono::steady_clock::now() - collected_at_.load();
+  service::Peer caller{.tls = peer.tls};
+  sources_.gate->Resolve(&caller);
+  const bool trusted = peer.certified_name || caller.level != acl::Level::kAnybody;
   return absl::StrCat(
-      sources_.metrics->Render(),
+      trusted ? sources_.metrics->Render() : WithoutNames(sources_.metrics->Render()),
       "# HELP kvd_metrics_age_seconds Since the other values were collected: over 2 ",
       "while the store is stalled\n# TYPE kvd_metrics_age_seconds gauge\n",
       "kvd_metrics_age_seconds ", age.count(), "\n");

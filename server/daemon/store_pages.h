@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/foundation/runtime/grpc/cq_loop.h"
+#include "server/admission/holdings.h"
 #include "server/daemon/config/server_options.h"
 #include "server/daemon/group_loops.h"
 #include "server/grpc/cluster_service.h"
@@ -33,6 +34,7 @@ class StorePages {
     std::shared_ptr<grpc::Channel> api;           // for the console; null: it is off
     bool read_only;
     const service::Gate* gate;
+    std::shared_ptr<admission::Holdings> holdings;
   };
 
   // Takes the port that the options name, without an answer until it is served; null if they name
@@ -51,7 +53,7 @@ class StorePages {
     begun_ = false;
   }
   // The page /metrics. On any thread but a loop.
-  std::string RenderMetrics();
+  std::string RenderMetrics(const service::HttpPeer& peer);
 
  private:
   void Collect();

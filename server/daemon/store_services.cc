@@ -20,6 +20,16 @@ void LogRecovered(const v1::RecoverGroupRequest& request, const v1::GroupStatus&
       absl::StrJoin(request.gone_stores(), ","), request.last_index());
 }
 
+std::vector<Holding> AllHoldings(const admission::Holdings* of_store, node::Node* node) {
+  std::vector<Holding> all = node->ListHoldings();
+  for (Holding& one : of_store->List()) all.push_back(std::move(one));
+  return all;
+}
+
+auto HoldingsOf(const StoreServices::Sources& sources) {
+  return std::bind_front(AllHoldings, &sources.requests.front()->holdings(), sources.node);
+}
+
 service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& sources) {
   service::ClusterService::Options options;
   options.version = kProgramVersion;
@@ -34,6 +44,7 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   options.stalls = [stalls = sources.stalls, loop = sources.loop] {
     return stalls->Recent(loop->Now());
   };
+  options.holdings = HoldingsOf(sources);
   options.strict = sources.directory->identity().strict;
   return options;
 }
@@ -49,7 +60,8 @@ StoreServices::StoreServices(const Sources& s)
     : loops_(s.loops),
       policy_(s.security->policy()),
       gate_(s.loop, policy_, &s.node->dispatcher(), &s.node->caller()),
-      access_(s.loop, &s.node->caller(), policy_, &s.node->identity()),
+      access_(s.loop, &s.node->caller(), policy_, &s.node->identity(),
+              [node = s.node] { return node->token_lifetime(); }),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(&s.node->caller()),
       bulk_(s.loop, &s.node->caller(), s.metrics),
@@ -57,7 +69,7 @@ StoreServices::StoreServices(const Sources& s)
       jobs_(s.loop, s.node, s.jobs),
       profiler_(s.loop),
       monitor_(s.loop, s.hosts, s.node, s.network->requests(), LoadSamplerOf(s), s.requests,
-               policy_.rules),
+               policy_.rules, HoldingsOf(s)),
       stores_(s.node),
       raft_(s.network->transport_loop(), s.network->transport(), s.hosts,
             [node = s.node](StoreId store, const std::string& address) {
@@ -75,8 +87,10 @@ StoreServices::StoreServices(const Sources& s)
     kv_.back()->set_round_trips([hosts = s.hosts, i] { return hosts->host(i)->RoundTrips(); });
   }
   monitor_.take_profile = std::bind_front(&Profiler::Take, &profiler_);
-  raft_.set_caller_check([this](const grpc::ServerContext& context) {
-    return service::ToGrpc(gates_[0]->CheckStore(context, "RaftTransport"));
+  raft_.set_caller_check([this, connections = s.connections](const grpc::ServerContext& context) {
+    absl::Status allowed = gates_[0]->CheckStore(context, "RaftTransport");
+    if (allowed.ok()) allowed = connections->Claim(gates_[0]->Identify(context).address, "");
+    return service::ToGrpc(allowed);
   });
 }
 

@@ -27,6 +27,7 @@
 #include "server/grpc/kv_service.h"
 #include "server/grpc/reflection_service.h"
 #include "server/grpc/store_service.h"
+#include "server/grpc/transport/client_connections.h"
 #include "server/http/metrics.h"
 #include "server/monitor/monitor_service.h"
 
@@ -50,6 +51,7 @@ class StoreServices {
     const StoreSecurity* security;
     const StallDetector* stalls;
     std::vector<admission::RequestQueue*> requests;  // of all loops
+    service::ClientConnections* connections;
   };
   // All given outlive it.
   explicit StoreServices(const Sources& sources);

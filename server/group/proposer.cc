@@ -144,7 +144,7 @@ absl::Status Proposer::CheckRole(const Command& command, CommandCallback* callba
   if ((standby.writable() && fence_.expired()) || !NeedsPrimary(command)) return absl::OkStatus();
   if (!standby.is_standby()) return FencingError();
   // The refusal is final, but an earlier attempt may have been applied before the fence. A client
-  // that knows better renews its token.
+  // whose earlier attempts were all refused renews its token.
   const Timestamp fence =
       std::max(standby.fenced_at, standby.role.follows ? Timestamp() : standby.role.replicated);
   if (command.attempt <= 1 || command.token >= fence) return standby.CheckWritable();

@@ -12,7 +12,6 @@
 namespace kvd::service {
 namespace {
 
-constexpr uint64_t kTokenSeconds = 900;
 // The leader may wait for all stores before a change, and after it.
 constexpr Duration kAccessTimeout = std::chrono::seconds(8);
 
@@ -101,9 +100,11 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
       policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
     if (!status.ok()) return answer(status, nullptr);
     v1::LoginResponse response;
-    response.set_seconds(kTokenSeconds);
-    response.set_token(
-        rules->MakeToken(*user, policy_.rules->MillisAt(loop_->Now()) + kTokenSeconds * 1000));
+    response.set_seconds(static_cast<uint64_t>(token_lifetime_().count()));
+    // The logins of one second share a token, which bounds the tokens that a store remembers.
+    const uint64_t now_s = (policy_.rules->MillisAt(loop_->Now()) + 999) / 1000;
+    response.set_token(rules->MakeToken(*user, (now_s + response.seconds()) * 1000,
+                                        cluster_->version >= kLeaseOwnerTokenClusterVersion));
     answer(status, &response);
   });
 }

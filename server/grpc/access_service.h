@@ -19,8 +19,13 @@ class AccessService {
  public:
   // All given outlive it.
   AccessService(Loop* loop, node::GroupCaller* caller, const GatePolicy& policy,
-                const ClusterIdentity* cluster)
-      : loop_(loop), caller_(caller), policy_(policy), cluster_(cluster) {}
+                const ClusterIdentity* cluster,
+                std::function<std::chrono::seconds()> token_lifetime)
+      : loop_(loop),
+        caller_(caller),
+        policy_(policy),
+        cluster_(cluster),
+        token_lifetime_(std::move(token_lifetime)) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
@@ -52,6 +57,7 @@ class AccessService {
   node::GroupCaller* const caller_;
   const GatePolicy policy_;
   const ClusterIdentity* const cluster_;
+  const std::function<std::chrono::seconds()> token_lifetime_;
   KVD_SERVICE_ACCESS service_;
   bool stopped_ = false;
   admission::LoginQueue logins_{loop_};

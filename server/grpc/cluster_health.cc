@@ -70,6 +70,7 @@ void ClusterService::FillHealth(health::StoreView* view) {
   view->disk_needed = disk.disk_needed_bytes();
   view->damage = options_.rebuilder->damage();
   if (options_.security) view->security = options_.security();
+  if (options_.holdings) view->holdings = options_.holdings();
   if (options_.stalls) view->stalls = options_.stalls();
   for (const auto& [group, aside] : node_->groups().aside())
     view->set_aside.push_back({group, aside.until_ms});

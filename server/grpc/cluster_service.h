@@ -23,6 +23,7 @@ class ClusterService {
     std::string commit;
     std::function<uint64_t()> data_bytes;
     std::function<uint64_t()> log_bytes;
+    std::function<std::vector<Holding>()> holdings;
     // Both outlive the service.
     const shard::Verifier* verifier = nullptr;
     const shard::Rebuilder* rebuilder = nullptr;

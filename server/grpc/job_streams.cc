@@ -65,6 +65,7 @@ class JobsService::JobStream : public StreamCall<Stream> {
   }
 
   void Finish(const absl::Status& status) {
+    if (ticket_ != nullptr) ticket_->NoteOutcome(status);
     writer_.Finish(ToGrpc(status), this->Tag([](bool) {}));
   }
 

@@ -4,6 +4,7 @@
 
 #include "mapreduce/messages/messages.h"
 #include "mapreduce/tables/input_tables.h"
+#include "server/admission/ticket.h"
 #include "server/cluster/jobs/table_reader.h"
 #include "server/grpc/transport/controller_route.h"
 #include "server/request/protocol/translate.h"
@@ -97,17 +98,21 @@ void JobsService::SubmitJob(v1::SubmitJobRequest* request,
   });
 }
 
-void JobsService::DryRun(const v1::DryRunRequest& request,
+void JobsService::DryRun(const Peer& peer, const v1::DryRunRequest& request,
                          const Answer<v1::DryRunResponse>& answer) {
   if (request.spec().has_query()) {
     return answer(absl::InvalidArgumentError("a query has no dry run: use EXPLAIN or LIMIT"),
                   nullptr);
   }
+  // Dry runs are executed one after the other.
+  auto hold = peer.ticket->Take(admission::Held::kDryRuns);
+  if (!hold.ok()) return answer(hold.status(), nullptr);
   uint32_t records = request.records();
   auto spec = std::make_shared<v1::JobSpec>(request.spec());
-  Prepare(spec.get(), [this, spec, records, answer](const absl::StatusOr<jobs::JobSpec>& checked) {
+  Prepare(spec.get(), [this, spec, records, answer,
+                       hold](const absl::StatusOr<jobs::JobSpec>& checked) {
     if (!checked.ok()) return answer(checked.status(), nullptr);
-    store_->DryRun(*checked, records, [answer](absl::StatusOr<v1::DryRunResponse> run) {
+    store_->DryRun(*checked, records, [answer, hold](absl::StatusOr<v1::DryRunResponse> run) {
       if (!run.ok()) return answer(run.status(), nullptr);
       answer(absl::OkStatus(), &*run);
     });

@@ -43,7 +43,8 @@ class JobsService {
   void ExplainQuery(v1::ExplainQueryRequest* request,
                     const Answer<v1::ExplainQueryResponse>& answer);
   void SubmitJob(v1::SubmitJobRequest* request, const Answer<v1::SubmitJobResponse>& answer);
-  void DryRun(const v1::DryRunRequest& request, const Answer<v1::DryRunResponse>& answer);
+  void DryRun(const Peer& peer, const v1::DryRunRequest& request,
+              const Answer<v1::DryRunResponse>& answer);
   void FetchLog(const v1::FetchLogRequest& request, const Answer<v1::FetchLogResponse>& answer);
   void ListFunctions(const v1::ListFunctionsRequest& request,
                      const Answer<v1::ListFunctionsResponse>& answer);

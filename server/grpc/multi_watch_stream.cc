@@ -10,6 +10,7 @@
 #include "server/grpc/auth/stream_pass.h"
 #include "server/grpc/kv_service.h"
 #include "server/grpc/transport/unary.h"
+#include "server/grpc/watch_hold.h"
 
 namespace kvd::service {
 
@@ -36,6 +37,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   struct Watch {
     v1::WatchRequest request;
     StreamPass pass;
+    admission::Holdings::Hold hold;
     std::shared_ptr<watch::Subscription> subscription;
     MonotonicTime start;
     int window = kMultiWatchWindow;
@@ -99,6 +101,9 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
     if (status.ok() && watches_.size() > kMultiWatchWatchesMax)
       status = LimitError("watches", kMultiWatchWatchesMax, watches_.size(), "watches");
     if (!status.ok()) return Fail(id, status);
+    auto hold = HoldWatch(*ticket_, &watch.request);
+    if (!hold.ok()) return Fail(id, hold.status());
+    watch.hold = *std::move(hold);
     watch.subscription = std::make_shared<watch::Subscription>(owner_->loop_, owner_->dispatcher_,
                                                                owner_->watches_, watch.request);
     Continue(id, watch);
@@ -132,6 +137,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
 
   void Fail(uint64_t id, const absl::Status& status) {
     Remove(id, status.code());
+    ticket_->NoteOutcome(status);
     ++unsent_errors_;
     Send({status, {id}});
   }
@@ -206,6 +212,7 @@ class KvService::MultiWatchStream : public StreamCall<MultiWatchStream> {
   void End(const absl::Status& status) {
     if (end_) return;
     end_ = status;
+    ticket_->NoteOutcome(status);
     while (!watches_.empty()) Remove(watches_.begin()->first, status.code());
     if (!writing_) Finish();
   }

@@ -40,6 +40,7 @@ class KvService::PagedStream : public StreamCall<Stream> {
     owner_->metrics_->Observe(Stream::kOperation, static_cast<int>(status.code()),
                               std::chrono::duration<double>(owner_->loop_->Now() - start_).count());
     ticket_->ReleaseSlot(status.ok());
+    ticket_->NoteOutcome(status);
     ticket_->ResponseSent();
     writer_.Finish(ToGrpc(status), this->Tag([](bool) {}));
   }

@@ -88,6 +88,14 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
   void Begin() {
     call_end_.stream = shared_from_this();
     peer_ = PeerOf(owner_->gate_, context_);
+    if (!peer_.tls || peer_.level != acl::Level::kStore) {
+      auto hold = requests_.holdings().Take(admission::Held::kRequestStreams, HolderOf(peer_));
+      if (!hold.ok()) {
+        requests_.holdings().CountRefusal(HolderOf(peer_));
+        return Refuse(hold.status());
+      }
+      hold_ = *std::move(hold);
+    }
     // Tells the client that from now on requests may be executed.
     writing_ = true;
     stream_.SendInitialMetadata(Tag([this](bool ok) {
@@ -134,8 +142,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     if (!connections_.insert(connection).second && &ticket_->connection() == connection.get())
       return;
     ticket_ = std::make_unique<admission::Ticket>(connection);
-    // A refusal would leave the client in doubt about the writes that it has already sent.
-    ticket_->OpenStream("Pipeline", /*renews=*/true).IgnoreError();
+    ticket_->ListStream("Pipeline");
     ticket_->AddBuffers(buffered_bytes_);
   }
 
@@ -215,6 +222,12 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     Duration queued = requests_.turn_began() - read_at_;
     connection->usage.Add({.requests = 1, .received_bytes = cost.bytes, .queued = queued});
     uint64_t id = item->id();
+    if (!connection->refusal.ok()) {
+      ResponseItem out = ErrorItem(connection->refusal);
+      out.set_id(id);
+      Answer(std::move(out), next_sealed_, nullptr);
+      return true;
+    }
     if (parks) {
       auto own = from_store_ ? requests_.ConnectForwarded(OwnerOf(*item), peer_.address)
                              : ticket_->shared_connection();
@@ -255,6 +268,8 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     --in_flight_;
     size_t bytes = out.ByteSizeLong();
     if (read) bytes = NoteRead(&out, bytes);
+    if (out.has_error())
+      ticket_->NoteOutcome({static_cast<absl::StatusCode>(out.error().code()), ""});
     if (peer_.rights != nullptr) owner_->gate_->CountBytes(peer_, out);
     if (sealed) Seal(&out);
     unsent_bytes_ += bytes;
@@ -332,6 +347,7 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
 
   KvService* const owner_;
   admission::RequestQueue& requests_;
+  admission::Holdings::Hold hold_;
   grpc::ServerContext context_;
   CallEnd call_end_;
   Peer peer_;

@@ -1,6 +1,7 @@
 // The Watch method of the Kv service.
 #include "proto/foundation/base/limits.h"
 #include "server/grpc/paged_stream.h"
+#include "server/grpc/watch_hold.h"
 
 namespace kvd::service {
 
@@ -21,6 +22,9 @@ class KvService::WatchStream
   void Begin() {
     absl::Status valid = watch::CheckWatch(request_);
     if (!valid.ok()) return Finish(valid);
+    auto hold = HoldWatch(*ticket_, &request_);
+    if (!hold.ok()) return Finish(hold.status());
+    hold_ = *std::move(hold);
     subscription_ = std::make_shared<watch::Subscription>(owner_->loop_, owner_->dispatcher_,
                                                           owner_->watches_, request_);
     Next();
@@ -63,6 +67,7 @@ class KvService::WatchStream
   }
 
   std::shared_ptr<watch::Subscription> subscription_;
+  admission::Holdings::Hold hold_;
   size_t buffered_ = 0;  // bytes of the response in flight
 };
 

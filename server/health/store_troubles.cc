@@ -127,6 +127,17 @@ void AddSecurity(StoreId store, const StoreView::Security& view, std::vector<Tro
     add(TroubleKind::kWithoutTls, "accepts connections without TLS on a non-loopback address");
 }
 
+void AddHoldings(const StoreView& view, std::vector<Trouble>* out) {
+  for (const Holding& one : view.holdings) {
+    if (one.count * 10 < one.limit * 9) continue;
+    const std::string holder = ToUtf8(one.holder), kind(one.kind);
+    out->push_back(MakeTrouble(TroubleKind::kClientNearLimit,
+                               {.store = view.store, .name = absl::StrCat(holder, " ", kind)},
+                               absl::StrCat(holder, " has ", one.count, " ", kind, " at store ",
+                                            view.store.value(), ", and its limit is ", one.limit)));
+  }
+}
+
 void AddRefusals(StoreId store, const StoreView::Refusals& refusals, std::vector<Trouble>* out) {
   // The key of a write that was refused after a wait is unknown.
   std::string key = refusals.key.empty() ? "" : ", the latest for key " + Printable(refusals.key);
@@ -145,6 +156,7 @@ std::vector<Trouble> TroublesOf(const StoreView& view) {
   AddDisk(view, &out);
   AddPauses(view, &out);
   AddSecurity(view.store, view.security, &out);
+  AddHoldings(view, &out);
   for (const std::string& name : view.damaged_collections) {
     out.push_back(MakeTrouble(TroubleKind::kCollectionNeedsRepair, {.name = Printable(name)},
                               "a write has bypassed the indexes of collection " + Printable(name)));

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/foundation/base/share.h"
 #include "proto/foundation/runtime/time.h"
 #include "proto/types/disk_state.h"
 #include "raft/catchup/copy_progress.h"
@@ -71,6 +72,7 @@ struct StoreView {
     std::string cause;  // of the longest one
   };
   Stalls stalls;
+  std::vector<Holding> holdings;
   std::vector<std::string> damaged_collections;  // that need a repair
 };
 

@@ -42,8 +42,7 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
     {Kind::kStoreDown, "store-down", kWarning, Scope::kStore,
      "Each group with a replica on the store tolerates one failure fewer. Restart the store. If it "
      "is permanently lost, remove it, and its replicas are recreated on other stores immediately. "
-     "A "
-     "removed store cannot return with its data.",
+     "A removed store cannot return with its data.",
      "kvctl store show {store}", "30s", ""},
     {Kind::kStoreUnreachable, "store-unreachable", kWarning, Scope::kStore,
      "The store is down, or unreachable from the store that was queried. Health problems that only "
@@ -275,13 +274,17 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "The cluster lacks data of its backup, and makes no backups. Keep clients away until the "
      "restore has ended. After a failure or an interruption, repeat kvctl restore --cluster with "
      "--replace, which deletes the keys written since, or accept the current data with kvctl "
-     "backup "
-     "status --dismiss-restore.",
+     "backup status --dismiss-restore.",
      "kvctl backup status", "5m", ""},
     {Kind::kCollectionNeedsRepair, "collection-needs-repair", kWarning, Scope::kCluster,
      "Queries on the collection's indexes may miss records, and its unique indexes may admit "
      "duplicates. Repair the collection, which is safe beside its writers.",
      "kvctl collection repair --help", "0s", ""},
+    {Kind::kClientNearLimit, "client-near-limit", kWarning, Scope::kStore,
+     "A user holds at least 90 % of its share of connections, watches, leases or other objects. At "
+     "the limit, it gets no further ones; other users are not affected. Look for a leak in its "
+     "program, or raise --memory-mb.",
+     "kvctl top", "5m", ""},
 }};
 
 constexpr bool InOrder() {
@@ -383,11 +386,13 @@ std::string TroubleLines(const std::vector<Trouble>& troubles) {
     // These descriptions quote keys, or errors that may contain keys and the names of users.
     bool quotes_data = false;
     for (TroubleKind kind : {TroubleKind::kRequestsFailing, TroubleKind::kStateDamaged,
-                             TroubleKind::kCollectionNeedsRepair})
+                             TroubleKind::kCollectionNeedsRepair, TroubleKind::kClientNearLimit})
       quotes_data |= t.name() == InfoOf(kind).name;
+    const std::string details =
+        quotes_data ? "kvctl health has the details"
+                    : absl::StrCat(t.what(), t.command().empty() ? "" : "; ", t.command());
     absl::StrAppend(&out, absl::AsciiStrToLower(Trouble::Severity_Name(t.severity())), " ",
-                    t.name(), ": ", quotes_data ? "kvctl health has the details" : t.what(),
-                    t.command().empty() ? "" : "; ", t.command(), "\n");
+                    t.name(), ": ", details, "\n");
   }
   return out;
 }

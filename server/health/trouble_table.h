@@ -77,8 +77,9 @@ enum class TroubleKind : uint8_t {
   kTwoPrimaries,
   kRestoreIncomplete,
   kCollectionNeedsRepair,
+  kClientNearLimit,
 };
-inline constexpr size_t kTroubleKinds = 59;
+inline constexpr size_t kTroubleKinds = 60;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -23,6 +23,7 @@ constexpr std::chrono::seconds kBodyPauseMax(10);
 void HttpConnection::Advance() {
   if (closed()) return;
   if (output_.empty()) ProduceOutput();
+  if (closed()) return;
   if (input_ended_ && output_.empty() && state_ != State::kRunning) return Close();
   if (half_closed_ && AwaitsTask() && !ProbeClient()) return Close();
   if (!output_.empty()) {
@@ -63,10 +64,11 @@ void HttpConnection::ProduceOutput() {
   do {
     if (state_ == State::kResponded) {
       task_.reset();
-      Enter(framing_.keep_alive ? State::kReading : State::kLingering);
+      Enter(framing_.keep_alive && !body_follows_ ? State::kReading : State::kLingering);
       if (state_ == State::kLingering) socket_->EndSending([self = shared_from_this()] {});
     }
     if (state_ == State::kReading) ParseRequest();
+    if (state_ == State::kRunning && body_follows_ && !PassBody()) return Close();
     if (state_ == State::kRunning) task_->Resume(this);
   } while (state_ == State::kResponded && output_.empty());
   if (!output_.empty()) progress_at_ = HttpClock::now();
@@ -86,7 +88,29 @@ void HttpConnection::ParseRequest() {
     first_request_ = false;
     framing_ = reader_.framing();
     Dispatch(reader_.Take());
+  } else if (const std::string_view body = reader_.chunked_body();
+             !body.empty() && context_->handler->HandlesEarly(reader_.path(), body)) {
+    first_request_ = false;
+    framing_ = reader_.framing();
+    body_follows_ = true;
+    HttpRequest request = reader_.Head();
+    request.body_follows = true;
+    Dispatch(std::move(request));
   }
+}
+
+bool HttpConnection::PassBody() {
+  if (!task_->WantsBody()) return true;
+  const absl::StatusOr<HttpRequestReader::Progress> progress = reader_.Parse();
+  if (!progress.ok()) return false;
+  body_follows_ = *progress != HttpRequestReader::Progress::kComplete;
+  const size_t taken = task_->TakeBody(reader_.chunked_body(), /*complete=*/!body_follows_);
+  if (!body_follows_) {
+    reader_.Take();
+  } else if (taken != 0) {
+    reader_.Consume(taken);
+  }
+  return true;
 }
 
 void HttpConnection::Dispatch(HttpRequest request) {
@@ -122,7 +146,9 @@ void HttpConnection::Respond(const HttpResponse& response) {
 }
 
 void HttpConnection::StartStream(int code, const std::string& content_type) {
-  QueueHeader(FormatHttpHeader(code, content_type, std::nullopt, framing_));
+  // Otherwise nginx holds the stream back until its buffer is full.
+  QueueHeader(
+      FormatHttpHeader(code, content_type, std::nullopt, framing_, {{"X-Accel-Buffering", "no"}}));
   streaming_ = true;
 }
 
@@ -224,7 +250,8 @@ HttpClock::time_point HttpConnection::Deadline() const {
 }
 
 bool HttpConnection::InputIsFull() const {
-  return state_ == State::kRunning && reader_.unparsed_bytes() >= kHttpHeaderBytesMax;
+  return state_ == State::kRunning && reader_.unparsed_bytes() >= kHttpHeaderBytesMax &&
+         !(body_follows_ && task_->WantsBody());
 }
 
 void HttpConnection::Enter(State state) {

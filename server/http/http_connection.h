@@ -1,4 +1,4 @@
-// One connection of an HttpServer. It reads a whole request, runs the handler and sends the
+// One connection of an HttpServer. It reads a request, runs the handler and sends the
 // response before it parses the next request. For the server's thread only.
 #pragma once
 
@@ -64,6 +64,8 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
 
   void ProduceOutput();
   void ParseRequest();
+  // Passes a body that follows to the task. Returns false if it is malformed or too large.
+  bool PassBody();
   void Dispatch(HttpRequest request);
   void QueueHeader(const std::string& header);
   void OnHalfClose();
@@ -87,6 +89,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   HttpClock::time_point entered_at_ = HttpClock::now();  // the current state
   HttpClock::time_point progress_at_ = entered_at_;
   bool first_request_ = true;
+  bool body_follows_ = false;  // the request was dispatched before the end of its body
   bool reading_ = false;
   bool writing_ = false;
   bool half_closed_ = false;  // the client sends no more, but some input may be unread

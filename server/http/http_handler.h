@@ -34,6 +34,11 @@ class HttpTask {
   // Writes the output that is ready, if any. Called after a wake-up, at the deadline and after a
   // write, but only once the socket has accepted all earlier output. May be called spuriously.
   virtual void Resume(HttpWriter* writer) = 0;
+  // For a request whose body follows: takes the start of the part that has arrived, and returns the
+  // number of bytes taken. After `complete`, no further call follows.
+  virtual size_t TakeBody(std::string_view body, bool /*complete*/) { return body.size(); }
+  // False: the server reads no more of that body until a wake-up.
+  virtual bool WantsBody() const { return true; }
   // From this time on, Resume must complete the response or move the deadline.
   virtual HttpClock::time_point deadline() const { return HttpClock::time_point::max(); }
 };
@@ -46,6 +51,10 @@ class HttpHandler {
 
   virtual ~HttpHandler() = default;
   virtual Result Handle(const HttpRequest& request, const Wake& wake) = 0;
+  // Whether a chunked request is handled now, although only this part of its body has arrived.
+  virtual bool HandlesEarly(const std::string& /*path*/, std::string_view /*body*/) {
+    return false;
+  }
   // The response to a request that is malformed (INVALID_ARGUMENT) or too large
   // (RESOURCE_EXHAUSTED).
   virtual HttpResponse Reject(const absl::Status& error) = 0;

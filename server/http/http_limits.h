@@ -17,8 +17,6 @@ struct HttpLimits {
   using Timeout = std::chrono::milliseconds;
   static constexpr Timeout kNoTimeout = std::chrono::years(100);
 
-  // While this many connections are open, new ones wait in the listen backlog.
-  size_t connections_max = SIZE_MAX;
   // Unset: request bodies are ignored, and each connection serves only one request.
   std::optional<size_t> body_bytes_max;
   // Incomplete requests and unsent responses of all connections together. Above it, the server

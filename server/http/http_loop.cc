@@ -133,7 +133,8 @@ class AsioSocket final : public HttpSocket {
     asio::ip::tcp::endpoint remote = socket_.remote_endpoint(error);
     if (error) return peer;
     std::string host = remote.address().to_string();
-    if (remote.address().is_v6()) host = "[" + host + "]";
+    if (host.starts_with("::ffff:")) host.erase(0, sizeof "::ffff:" - 1);
+    if (host.find(':') != std::string::npos) host = "[" + host + "]";
     peer.address = absl::StrCat(host, ":", remote.port());
     return peer;
   }
@@ -199,13 +200,8 @@ class AsioLoop final : public HttpLoop {
     on_accept_ = std::move(on_accept);
     for (int fd : sockets) {
       AssignDescriptor(&acceptors_.emplace_back(context_).socket, fd);
+      Await(&acceptors_.back());
     }
-    SetAccepting(true);
-  }
-
-  void SetAccepting(bool accepting) override {
-    accepting_ = accepting;
-    for (Acceptor& acceptor : acceptors_) Await(&acceptor);
   }
 
   std::unique_ptr<HttpSocket> Adopt(int fd, const PortSecurity* security) override {
@@ -223,19 +219,17 @@ class AsioLoop final : public HttpLoop {
 
     TcpSocket socket;
     SteadyTimer retry;
-    bool waiting = false;
   };
 
   void Await(Acceptor* acceptor) {
-    if (!accepting_ || !acceptor->socket.is_open() || std::exchange(acceptor->waiting, true))
-      return;
+    if (!acceptor->socket.is_open()) return;
     acceptor->socket.async_wait(TcpSocket::wait_read,
                                 [this, acceptor](ErrorCode) { Accept(acceptor); });
   }
 
   // Asio's own accept does not set close-on-exec, so child processes would inherit connections.
   void Accept(Acceptor* acceptor) {
-    if (accepting_ && acceptor->socket.is_open()) {
+    if (acceptor->socket.is_open()) {
       int fd =
           accept4(acceptor->socket.native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (fd >= 0) {
@@ -246,7 +240,6 @@ class AsioLoop final : public HttpLoop {
         return acceptor->retry.async_wait([this, acceptor](ErrorCode) { Accept(acceptor); });
       }
     }
-    acceptor->waiting = false;
     Await(acceptor);
   }
 
@@ -256,7 +249,6 @@ class AsioLoop final : public HttpLoop {
   SteadyTimer first_object_{context_};
   std::list<Acceptor> acceptors_;
   std::function<void(int fd)> on_accept_;
-  bool accepting_ = false;
   std::thread thread_;
 };
 

@@ -26,8 +26,6 @@ class HttpLoop {
   // The other methods are for the loop's thread.
   // Takes ownership of the listening sockets. `on_accept` owns each new descriptor.
   virtual void Listen(const std::vector<int>& sockets, std::function<void(int fd)> on_accept) = 0;
-  // Pauses or resumes accepting.
-  virtual void SetAccepting(bool accepting) = 0;
   // Takes ownership of a connection. Null if that fails. `security` outlives the result.
   virtual std::unique_ptr<HttpSocket> Adopt(int fd, const PortSecurity* security) = 0;
 };

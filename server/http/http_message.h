@@ -30,7 +30,8 @@ struct HttpRequest {
   HttpFields fields;  // names are in lower case
   std::string body;
   HttpPeer peer;
-  std::string query;  // not decoded
+  std::string query;          // not decoded
+  bool body_follows = false;  // `body` is empty, and the task gets it: see HandlesEarly
 
   // The first field of this name.
   std::optional<std::string> Field(std::string_view name) const;

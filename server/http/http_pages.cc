@@ -14,7 +14,7 @@ HttpHandler::Result HttpPages::Handle(const HttpRequest& request, const Wake& /*
       request.path == "/healthz" || request.path == "/readyz" || request.path == "/primary";
   if (forbidden && !probe) return *forbidden;
   auto page = pages_.find(request.path);
-  if (page != pages_.end()) return page->second();
+  if (page != pages_.end()) return page->second(request.peer);
   std::string text = "Page not found. Available pages:";
   for (const auto& [path, unused] : pages_) text += " " + path;
   return HttpResponse{404, kHttpTextType, text + "\n"};

@@ -16,10 +16,9 @@ std::optional<HttpResponse> CheckClientCertificate(const HttpPeer& peer);
 
 class HttpPages final : public HttpHandler {
  public:
-  using Pages = std::map<std::string, std::function<HttpResponse()>>;  // by path
+  using Pages = std::map<std::string, std::function<HttpResponse(const HttpPeer&)>>;  // by path
 
-  static constexpr HttpLimits kLimits = {.connections_max = 64,
-                                         .first_request_timeout = std::chrono::seconds(5),
+  static constexpr HttpLimits kLimits = {.first_request_timeout = std::chrono::seconds(5),
                                          .send_timeout = std::chrono::seconds(30)};
 
   explicit HttpPages(Pages pages) : pages_(std::move(pages)) {}

@@ -19,7 +19,9 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const char* thread
   }
   std::unique_ptr<HttpServer> server(new HttpServer(*loop, std::move(security), limits));
   (*loop)->Post([self = server.get(), sockets] {
-    self->context_.loop->Listen(sockets, [self](int fd) { self->Add(fd, ""); });
+    self->context_.loop->Listen(sockets, [self](int fd) {
+      self->context_.security.admit(fd) ? self->Add(fd, "") : TurnAway(fd);
+    });
   });
   return server;
 }
@@ -74,7 +76,6 @@ void HttpServer::OnChange(HttpConnection* connection) {
   } else {
     ShedLoad(connection);
   }
-  context_.loop->SetAccepting(entries_.size() < context_.limits.connections_max);
 }
 
 void HttpServer::ShedLoad(const HttpConnection* spared) {

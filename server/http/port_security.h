@@ -22,6 +22,8 @@ struct PortSecurity {
   bool anonymous = false;              // TLS clients without a certificate
   // Audits an HTTP request that is refused before it reaches a gate. Thread-safe; may be null.
   std::function<void(const HttpRequest&, const HttpResponse&)> on_refusal;
+  // Counts an accepted connection. False: it must be closed. Thread-safe.
+  std::function<bool(int fd)> admit = [](int) { return true; };
 };
 
 }  // namespace kvd::service

@@ -7,6 +7,16 @@ namespace kvd::monitor {
 namespace {
 
 using admission::OwnerKind;
+using Key = std::pair<v1::ClientOwner::Kind, std::string_view>;
+
+constexpr Key kAnonymous{v1::ClientOwner::ANONYMOUS, ""};
+
+// The name points into `holder`.
+Key KeyOfHolder(std::string_view holder) {
+  const std::string_view name = holder.substr(holder.find(':') + 1);
+  if (holder.starts_with("user:")) return {v1::ClientOwner::USER, name};
+  return holder.starts_with("keyspace:") ? Key(v1::ClientOwner::KEYSPACE, name) : kAnonymous;
+}
 
 void AddTotals(const admission::Usage& usage, v1::ClientUsage* sum) {
   sum->set_requests(sum->requests() + usage.requests);
@@ -34,6 +44,15 @@ struct OwnerSum {
       AddConnection(*connection, total.mutable_usage());
       connections[address].push_back(connection.get());
     }
+  }
+
+  void Add(const Holding& holding) {
+    auto& all = *total.mutable_holdings();
+    const auto known = std::ranges::find(all, holding.kind, &v1::ClientOwner::Holding::kind);
+    v1::ClientOwner::Holding* sum = known != all.end() ? &*known : all.Add();
+    sum->set_kind(std::string(holding.kind));
+    sum->set_count(sum->count() + holding.count);
+    sum->set_limit(std::max(sum->limit(), holding.limit));
   }
 
   void ListConnections() {
@@ -78,7 +97,7 @@ constexpr ClientMetric kClientMetrics[] = {
     {"kvd_client_queued_seconds_total", "Time that requests waited for admission",
      [](const v1::ClientOwner& o) { return o.usage().queued_us(); }, 1e-6},
     {"kvd_client_rejected_total",
-     "Requests refused for lack of memory, or dropped at their deadline",
+     "Requests refused as busy or for a limit, or dropped at their deadline",
      [](const v1::ClientOwner& o) { return o.usage().rejected(); }},
     {"kvd_client_waiting", "Calls and streams that wait for admission",
      [](const v1::ClientOwner& o) { return o.waiting(); }},
@@ -92,8 +111,6 @@ constexpr ClientMetric kClientMetrics[] = {
 }  // namespace
 
 v1::ListClientsResponse::Store ClientUsage::List(bool connections) const {
-  using Key = std::pair<v1::ClientOwner::Kind, std::string_view>;
-  constexpr Key kAnonymous{v1::ClientOwner::ANONYMOUS, ""};
   std::map<Key, OwnerSum> sums;
   for (admission::RequestQueue* queue : queues_) {
     AddTotals(queue->table().past_anonymous_usage(), sums[kAnonymous].total.mutable_usage());
@@ -106,6 +123,11 @@ v1::ListClientsResponse::Store ClientUsage::List(bool connections) const {
     }
   }
   for (const auto& [owner, bytes] : storage_->bytes()) sums[owner].total.set_disk_bytes(bytes);
+  const std::vector<Holding> holdings = holdings_();
+  for (const Holding& holding : holdings) sums[KeyOfHolder(holding.holder)].Add(holding);
+  const std::map<std::string, uint64_t> refusals = queues_.front()->holdings().refusals();
+  for (const auto& [holder, count] : refusals)
+    AddTotals({.rejected = count}, sums[KeyOfHolder(holder)].total.mutable_usage());
   v1::ListClientsResponse::Store store;
   for (auto& [key, sum] : sums) {
     sum.total.set_kind(key.first);
@@ -154,6 +176,21 @@ void ClientUsage::Collect(service::Metrics* metrics) {
                                                                  : &service::Metrics::Set;
     for (const auto& [label, value] : values)
       (metrics->*set)(metric.name, metric.help, value, {{"owner", label}});
+  }
+  // By owner and kind: the count and the limit.
+  std::map<std::pair<std::string, std::string>, std::pair<uint64_t, uint64_t>> held;
+  for (const v1::ClientOwner& owner : store.owners()) {
+    for (const v1::ClientOwner::Holding& holding : owner.holdings()) {
+      auto& [count, limit] = held[{LabelOf(owner), holding.kind()}];
+      count += holding.count();
+      limit = std::max(limit, holding.limit());
+    }
+  }
+  for (const auto& [key, values] : held) {
+    auto set = metrics->GaugeSetter({{"owner", key.first}, {"kind", key.second}});
+    set("kvd_client_held", "Connections, watches, leases and other objects of an owner",
+        values.first);
+    set("kvd_client_held_limit", "The owner's share of such objects", values.second);
   }
 }
 

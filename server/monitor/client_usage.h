@@ -16,9 +16,12 @@ namespace kvd::monitor {
 
 class ClientUsage {
  public:
+  using ListHoldings = std::function<std::vector<Holding>()>;
+
   // The queues and `storage` outlive it.
-  ClientUsage(std::vector<admission::RequestQueue*> queues, const OwnerStorage* storage)
-      : queues_(std::move(queues)), storage_(storage) {}
+  ClientUsage(std::vector<admission::RequestQueue*> queues, const OwnerStorage* storage,
+              ListHoldings holdings)
+      : queues_(std::move(queues)), storage_(storage), holdings_(std::move(holdings)) {}
 
   // Without the store's ID.
   v1::ListClientsResponse::Store List(bool connections) const;
@@ -34,6 +37,7 @@ class ClientUsage {
 
   const std::vector<admission::RequestQueue*> queues_;
   const OwnerStorage* const storage_;
+  const ListHoldings holdings_;
   std::set<std::string> labels_;
 };
 

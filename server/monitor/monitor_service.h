@@ -12,14 +12,15 @@ class MonitorService {
   // The pointers outlive it.
   MonitorService(CqLoop* loop, const raft::HostSet* hosts, node::Node* node,
                  client::GrpcNetwork* network, LoadSampler sampler,
-                 std::vector<admission::RequestQueue*> queues, const node::RulesCopy* rules)
+                 std::vector<admission::RequestQueue*> queues, const node::RulesCopy* rules,
+                 ClientUsage::ListHoldings holdings)
       : loop_(loop),
         hosts_(hosts),
         node_(node),
         peers_(loop, node, network),
         recorder_(loop, &peers_, std::move(sampler)),
         storage_(loop, &node->groups(), rules),
-        clients_(std::move(queues), &storage_) {}
+        clients_(std::move(queues), &storage_, std::move(holdings)) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, service::Gate* gate);

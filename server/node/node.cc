@@ -9,6 +9,7 @@
 #include "server/backup/standby/version_scan.h"
 #include "server/cluster/standby/group_role.h"
 #include "server/cluster/standby/primary_call.h"
+#include "server/controller/bulk/bulk_role.h"
 #include "server/node/node_job_input.h"
 
 namespace kvd::node {
@@ -157,6 +158,21 @@ void Node::Tick() {
   role_.Tick();
   reporter_.Tick();
   standing_.Tick(reporter_.reported());
+}
+
+std::vector<Holding> Node::ListHoldings() {
+  std::vector<Holding> all;
+  for (auto& lane : lanes_.all()) lane->dispatcher().ListHoldings(&all);
+  for (const auto& [id, local] : groups().all()) {
+    const etcd::Keyspace& keyspace = local.group->meta().etcd;
+    if (!local.group->ready() || keyspace.spec.deleted) continue;
+    for (const auto& [owner, count] : keyspace.lease_counts)
+      all.push_back(keyspace.HoldingOf(owner, options_.dispatcher.etcd_leases));
+  }
+  if (controller() != nullptr && controller()->ready()) {
+    for (auto& [user, holding] : bulk()->machine().Holdings()) all.push_back(std::move(holding));
+  }
+  return all;
 }
 
 void Node::Handle(wire::StoreRequest request, StoreDone done) {

@@ -89,6 +89,10 @@ class Node : public NodeEvents {
 
   // The cluster as this store knows it: its version and birth.
   const ClusterIdentity& identity() const { return identity_.cluster(); }
+  // The leases and bulk changes of which this store is the leader, by owner.
+  std::vector<Holding> ListHoldings();
+  // The cluster setting, as the controller has last sent it.
+  std::chrono::seconds token_lifetime() const { return reporter_.token_lifetime(); }
   const KnownRole& role() const { return role_; }
   // Fills in what tells this store from a stranger's.
   void FillWho(wire::Who* who) const { identity_.FillWho(who); }

@@ -162,6 +162,8 @@ void StoreReporter::TakeAnswer(const wire::ReportResponse& report) {
   node_.issued->Hear(Timestamp(report.issued()));
   if (report.has_limits()) {
     load_report_.SetLimits(report.limits());
+    if (const uint64_t seconds = report.limits().token_lifetime_s())
+      token_lifetime_ = std::chrono::seconds(seconds);
     parts_.importer->SetRate(report.limits().migration_rate());
     parts_.garbage->SetRetention(std::chrono::seconds(report.limits().history_retention_s()));
   }

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "proto/foundation/base/limits.h"
 #include "server/cluster/replicas/keyspace_sync.h"
 #include "server/cluster/replicas/load_report.h"
 #include "server/cluster/replicas/quota_sync.h"
@@ -41,6 +42,8 @@ class StoreReporter {
   // Whether the controller's leader has heard of this store and what it holds.
   bool reported() const { return reported_term_ != 0; }
 
+  std::chrono::seconds token_lifetime() const { return token_lifetime_; }
+
  private:
   void Report();
   bool FillReport(wire::ReportRequest* report);
@@ -56,6 +59,7 @@ class StoreReporter {
   KeyspaceSync keyspace_sync_;
   QuotaSync quota_sync_{node_.groups};
   MonotonicTime next_report_ = kLongAgo;
+  std::chrono::seconds token_lifetime_{kTokenSecondsDefault};
   bool reporting_ = false;
   // The address that another store named for the controller's leader, if it differs from the known
   // one. Either can be outdated, so it is used for one report only.

@@ -82,6 +82,8 @@ class Dispatcher {
 
   const Identity& identity() const { return context_.identity; }
   Router* router() const { return context_.router; }
+  // Adds the leases by owner, if this loop keeps them.
+  void ListHoldings(std::vector<Holding>* out) const { leader_services_.ListHoldings(out); }
   uint64_t held() const { return waiting_.held(); }
   const served::Census& census() const { return recipes_.service()->census(); }
   const RefusalStreaks& refusals() const { return routing_.refusals(); }

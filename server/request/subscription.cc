@@ -26,7 +26,11 @@ Subscription::Subscription(Loop* loop, service::Dispatcher* dispatcher,
   Use(std::make_shared<SharedWatch>(loop_, dispatcher_, request_));
   request_.clear_after();
   request_.clear_resume();
+  // Owners share a reader, whose polls count for the first one.
+  const uint64_t owner = request_.header().owner();
+  request_.mutable_header()->clear_owner();
   key_ = request_.SerializeAsString();
+  request_.mutable_header()->set_owner(owner);
 }
 
 Subscription::~Subscription() {

@@ -190,6 +190,8 @@ v1::ChangesRequest WatchReader::RequestFor(const std::string& key) const {
   request.set_key(key.empty() ? std::string(1, '\0') : key);
   *request.mutable_watch() = request_;
   request.mutable_watch()->clear_header();
+  if (const uint64_t owner = request_.header().owner())
+    request.mutable_watch()->mutable_header()->set_owner(owner);
   request.mutable_header()->set_cluster_id(request_.header().cluster_id());
   request.set_from(told_.at.value());
   request.set_from_key(told_.key);
@@ -287,7 +289,8 @@ void WatchReader::StartOver(const absl::Status& why) {
     bool lost = absl::IsCancelled(why) || absl::IsUnknown(why);
     return Finish(lost ? absl::UnavailableError(why.message()) : why);
   }
-  again_ = loop_->After(kAgainAfter, [self = shared_from_this()] {
+  const Duration pause = std::max<Duration>(kAgainAfter, milliseconds(InfoOf(why).retry_after_ms));
+  again_ = loop_->After(pause, [self = shared_from_this()] {
     self->again_.reset();
     self->GoOn();
   });

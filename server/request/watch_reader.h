@@ -88,8 +88,8 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   ChangePoint told_;        // the client has everything before
   bool begun_ = false;      // and the client was told
   bool searching_ = false;  // see WatchResponse.searching
-  std::set<GroupId>
-      before_following_;  // have responded without StandbyState::FollowsWithoutDiscard
+  // The groups that have responded without StandbyState::FollowsWithoutDiscard.
+  std::set<GroupId> before_following_;
   Page page_;
   MonotonicTime asked_at_ = kLongAgo;           // when the client was ready for the next message
   std::optional<MonotonicTime> failing_since_;  // the first error since the last response

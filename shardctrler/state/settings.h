@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/types/cluster_identity.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/settings.h"
@@ -36,11 +37,12 @@ enum class Setting : uint8_t {
   kGroupMegabytesMax,
   kRequireEncryption,
   kRequireDeleteRange,
+  kTokenLifetimeSeconds,
 };
 
 inline constexpr std::string_view kClientAheadSetting = "client-ahead-max-ms";
 
-inline constexpr std::array<SettingInfo<Setting>, 24> kSettings = {{
+inline constexpr std::array<SettingInfo<Setting>, 25> kSettings = {{
     {Setting::kReplicas, "replicas", 3, 1, 7,
      "number of voters in each data group, if there are enough stores"},
     {Setting::kCoresPerGroup, "cores-per-group", 4, 1, 4096,
@@ -88,12 +90,15 @@ inline constexpr std::array<SettingInfo<Setting>, 24> kSettings = {{
      "1: a store without an encryption key cannot join the cluster"},
     {Setting::kRequireDeleteRange, "require-delete-range", 0, 0, 1,
      "1: refuse a request that would delete all keys because it has no range (recommended)"},
+    {Setting::kTokenLifetimeSeconds, "token-lifetime-s", kTokenSecondsDefault, 5, 86'400,
+     "seconds for which the token of a login with a password is valid"},
 }};
 
 // The cluster version, from 8 on, below which programs refuse the setting as unknown; otherwise 0.
 constexpr uint32_t VersionNeededBy(std::string_view name) {
   for (const SettingInfo<Setting>& info : kSettings) {
     if (info.name != name || info.setting <= Setting::kEtcdGroup) continue;
+    if (info.setting >= Setting::kTokenLifetimeSeconds) return kLeaseOwnerTokenClusterVersion;
     if (info.setting >= Setting::kRequireDeleteRange) return kDeleteAllGuardClusterVersion;
     if (info.setting >= Setting::kGroupMegabytesMax) return kGroupSizeClusterVersion;
     return info.setting >= Setting::kUndoWindowSeconds ? kBulkClusterVersion

@@ -45,8 +45,7 @@ LIMITS = {
          "{change_page.cc:kProgressMillisMin} to {change_page.cc:kProgressMillisMax}")],
     "Leases": [
         ("TTL of a lease", "{limits.h:kLeaseMillisMin} to {limits.h:kLeaseMillisMax}"),
-        ("Leases in a cluster", "{limits.h:kLeasesMax}; beyond that, each user can still have "
-         "{lease_answers.cc:kLeasesReservedPerUser}"),
+        ("Leases of one user, or of all clients without authentication", "{limits.h:kLeasesMax}"),
         ("Leases named by one request", "{limits.h:kLeasesNamedMax}"),
         ("Keys shown for one lease", "{limits.h:kLeaseKeysShownMax}"),
         ("Parties of a barrier", "{barrier.cc:kPartiesMax}")],
@@ -88,12 +87,14 @@ LIMITS = {
         ("Keys covered by one delete or transaction",
          "{transaction.h:kVisitedKeysMax}, with {transaction.h:kVisitedBytesMax} of values"),
         ("Data returned by one write or transaction", "{transaction.h:kReturnedBytesMax}"),
-        ("Leases", "{command_runner.h:kLeasesMax}")],
+        ("Leases of one user in a keyspace", "{keyspace.h:kLeasesMax}")],
     "Administration": [
         ("Name of a user", "{user_names.h:kUserNameBytesMax}"),
         ("Password", "{secrets.h:kPasswordBytesMin} to {secrets.h:kPasswordBytesMax}"),
         ("All users, roles and quotas, in total", "{access_machine.h:kRecordBytesMax}"),
         ("Storage quotas on prefixes", "{storage_quota.h:kQuotasMax}"),
+        ("Lifetime of a login's token",
+         "`token-lifetime-s`; default {limits.h:kTokenSecondsDefault}"),
         ("Lifetime of a join token", "{access_machine.h:kInviteSecondsMax}"),
         ("Address of a store", "{limits.h:kAddressBytesMax}"),
         ("Labels of a store", "{command.h:kLabelsMax}"),

@@ -14,7 +14,7 @@ WRITER = "--user writer:writer-password"  # reads and writes b/
 LEASE = 77  # has the key a/leased
 KEY = {"key": b"a/k"}
 NOBODY, READERS, USERS = set(), {"reader"}, {"reader", "writer"}
-ANYBODY = USERS | {None}
+ANYBODY = USERS | {None, "unknown token"}
 LEADER = {"leader": {"name": b"a/e", "key": b"a/e/4d", "rev": 1, "lease": LEASE}}
 PREFIX = {"key": b"a/", "range_end": b"a0"}
 
@@ -54,11 +54,11 @@ CALLS = [
     ("Election.Resign", LEADER, NOBODY),
     ("Election.Leader", {"name": b"a"}, READERS),
     ("Election.Observe", {"name": b"a"}, READERS),
-    ("Cluster.MemberList", {}, USERS),
+    ("Cluster.MemberList", {}, ANYBODY),
     ("Cluster.MemberAdd", {"peerURLs": ["http://127.0.0.1:1"]}, NOBODY),
     ("Cluster.MemberUpdate", {"ID": 99, "peerURLs": ["http://127.0.0.1:1"]}, NOBODY),
     *((f"Cluster.Member{verb}", {"ID": 99}, NOBODY) for verb in ("Remove", "Promote")),
-    ("Maintenance.Status", {}, USERS),
+    ("Maintenance.Status", {}, ANYBODY),
     ("Maintenance.Alarm", {}, USERS),
     ("Maintenance.MoveLeader", {"targetID": 99}, NOBODY),
     *((f"Maintenance.{name}", {}, NOBODY) for name in ("Defragment", "Hash", "HashKV", "Snapshot")),

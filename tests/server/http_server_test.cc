@@ -158,8 +158,10 @@ class HttpServerTest : public testing::Test {
   }
   void ServePages() {
     HttpPages::Pages pages;
-    pages["/a"] = [] { return HttpResponse{200, "text/plain", "first\n"}; };
-    pages["/large"] = [] { return HttpResponse{200, "text/plain", std::string(20 << 20, 'x')}; };
+    pages["/a"] = [](const HttpPeer&) { return HttpResponse{200, "text/plain", "first\n"}; };
+    pages["/large"] = [](const HttpPeer&) {
+      return HttpResponse{200, "text/plain", std::string(20 << 20, 'x')};
+    };
     server_->Serve(std::make_unique<HttpPages>(std::move(pages)));
   }
   void ServeTasks(HttpLimits limits = {}) {
@@ -247,14 +249,15 @@ TEST_F(HttpServerTest, TurnsClientsAwayUntilItServes) {
   EXPECT_THAT(Ask("GET /a HTTP/1.1\r\n\r\n"), HasSubstr("first"));
 }
 
-TEST_F(HttpServerTest, ConnectionsAboveTheLimitWaitForATimeout) {
-  Start({.connections_max = 1, .first_request_timeout = milliseconds(500)});
-  ServePages();
-  int silent = Connect("");
-  EXPECT_THAT(Ask("GET /a HTTP/1.1\r\n\r\n"), HasSubstr("first"));
-  char byte;
-  EXPECT_EQ(recv(silent, &byte, 1, MSG_DONTWAIT), 0);
-  close(silent);
+TEST_F(HttpServerTest, OnlyTheTransferCodingChunkedIsAccepted) {
+  ServeTasks();
+  auto post = [this](const std::string& fields) {
+    return Ask("POST / HTTP/1.1\r\nConnection: close\r\n" + fields + "\r\n4\r\necho\r\n0\r\n\r\n");
+  };
+  EXPECT_THAT(post("Transfer-Encoding: Chunked\r\n"), testing::EndsWith("echo"));
+  for (const char* fields : {"Transfer-Encoding: gzip, chunked\r\n", "Transfer-Encoding: gzip\r\n",
+                             "Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n"})
+    EXPECT_THAT(post(fields), StartsWith("HTTP/1.1 400")) << fields;
 }
 
 TEST_F(HttpServerTest, PipelinedRequestsAreServedInOrderUntilTheIdleTimeout) {

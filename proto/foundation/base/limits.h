@@ -45,6 +45,7 @@ inline constexpr uint64_t kWaitMillisMax = 60'000;  // of one call, for a lock o
 inline constexpr uint64_t kLeaseMillisMin = 1'000;
 inline constexpr uint64_t kLeaseMillisMax = uint64_t{24} * 3600 * 1000;
 inline constexpr size_t kLeasesNamedMax = 10'000;  // in one request
+inline constexpr uint64_t kTokenSecondsDefault = 900;
 inline constexpr size_t kLeasesMax = 100'000;
 inline constexpr size_t kLeaseKeysShownMax = 1'000;
 // How far a token or read timestamp may lie above the group's clock.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 #include "server/cluster/bulk/undo_window.h"
 #include "server/storage/records/message_record.h"
@@ -207,6 +208,18 @@ absl::Status BulkMachine::CheckNoOverlap(const BulkCommand& command) const {
     }
   }
   return absl::OkStatus();
+}
+
+std::map<std::string, Holding> BulkMachine::Holdings() const {
+  std::map<std::string, Holding> held;
+  for (uint64_t id : active_) {
+    if (!Find(id)->has_job()) ++held[Find(id)->user()].count;
+  }
+  for (auto& [user, one] : held) {
+    one = {HolderOfUser(NameOfOwner(user)), "bulk-changes", one.count,
+           ShareOf(kActiveMax, active_.size() - one.count)};
+  }
+  return held;
 }
 
 absl::Status BulkMachine::Begin(const BulkCommand& command, const Position& position,

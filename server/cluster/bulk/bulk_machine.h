@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "proto/foundation/base/share.h"
 #include "proto/types/record_machine.h"
 #include "server/cluster/bulk/bulk_record.h"
 
@@ -37,6 +38,8 @@ class BulkMachine : public RecordMachine {
   // Null if there is none. Valid until the next command.
   const BulkRecord* Find(uint64_t change_id) const;
   const BulkRecord* FindByRequest(uint64_t request_id) const;
+  // The active changes of clients, by their users.
+  std::map<std::string, Holding> Holdings() const;
   // The newest change of that run.
   const BulkRecord* FindByJob(uint64_t job_id, Timestamp submitted) const;
   // All changes that began earlier are clean. kTimestampMax if none is active.

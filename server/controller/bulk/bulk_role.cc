@@ -190,10 +190,21 @@ void BulkRole::Begin(const Request& request, const StoreDone& done) {
   absl::Status fits = CheckBeginFits(*begin, *context_.cluster, *load_);
   if (!fits.ok()) return done(fits);
   if (absl::Status kept = CheckNoJobReplaces(*begin, *jobs_); !kept.ok()) return done(kept);
+  Holding held = context_.machine->Holdings()[request.user()];
+  size_t& beginning = beginning_[request.user()];
+  if (held.count == 0)
+    held = {
+        HolderOfUser(NameOfOwner(request.user())), "bulk-changes", 0,
+        std::max<uint64_t>(ShareOf(BulkMachine::kActiveMax, context_.machine->active().size()), 1)};
+  if (held.count + beginning >= held.limit) return done(BusyError(held.LimitText(), 100));
   BulkCommand command;
   *command.mutable_begin() = *std::move(begin);
   command.set_user(request.user());
-  Propose(command, resume);
+  ++beginning;
+  Propose(command, [this, user = request.user(), resume](const absl::Status& status) {
+    --beginning_.at(user);
+    resume(status);
+  });
 }
 
 void BulkRole::PrepareDeleteAll(const StoreDone& done) {

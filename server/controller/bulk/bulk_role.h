@@ -88,7 +88,8 @@ class BulkRole : public LeaderRole {
   std::map<uint64_t, ChangeDriver> drivers_;
   uint64_t swept_epoch_ = 0;
   std::unique_ptr<StepSender> sweep_;
-  MachineLog log_;  // last: its destructor calls back, with errors
+  std::map<std::string, size_t> beginning_;  // proposed changes, by user
+  MachineLog log_;                           // last: its destructor calls back, with errors
 };
 
 }  // namespace kvd::node

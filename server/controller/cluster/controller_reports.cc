@@ -170,6 +170,7 @@ absl::StatusOr<wire::ReportResponse> ControllerRole::Report(const wire::ReportRe
   told->set_split_bytes(limits_.bytes);
   told->set_split_load(limits_.load);
   told->set_migration_rate(state().settings()[shardctrler::Setting::kMigrationRate] << 20);
+  told->set_token_lifetime_s(state().settings()[shardctrler::Setting::kTokenLifetimeSeconds]);
   told->set_history_retention_s(state().settings()[shardctrler::Setting::kHistoryRetentionSeconds]);
   TellIdentity(&out);
   KVD_FAULT_POINT(kReportTaken);

@@ -98,6 +98,11 @@ bool IsExposed(const ServerOptions& options);
 uint32_t CoresOf(const ServerOptions& options);
 // `usual` bytes, but at most this fraction of --memory-mb.
 size_t MemoryShare(const ServerOptions& options, size_t usual, uint64_t divisor);
+// The same for a number of objects of this size.
+inline size_t CountInMemoryShare(const ServerOptions& options, size_t usual, size_t bytes_each,
+                                 uint64_t divisor) {
+  return MemoryShare(options, usual * bytes_each, divisor) / bytes_each;
+}
 // That have groups; at least 1.
 size_t LoopsOf(const ServerOptions& options);
 // Values of --label by their names, and the URL of etcd's API.

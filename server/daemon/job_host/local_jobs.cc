@@ -25,7 +25,7 @@ constexpr uint64_t kRowsBytesMax = 4 << 20;
 constexpr uint32_t kDryRunRecords = 10;
 constexpr uint32_t kDryRunRecordsMax = 10'000;
 constexpr uint64_t kDryRunInputBytesMax = 64 << 20;
-constexpr int kDryRunsMax = 4;      // that wait or run; they run one after the other
+
 constexpr int kInputPagesMax = 16;  // queued or being read
 
 // Higher than at the last start. The clock makes it so if the directory was removed.
@@ -261,13 +261,6 @@ void LocalJobs::DryRun(const JobSpec& spec, uint32_t records, Done<v1::DryRunRes
   }
   absl::Status valid = Validate(spec, MostOfAll(), nullptr);
   if (!valid.ok()) return loop_->Post([done = std::move(done), valid] { done(valid); });
-  if (trying_ == kDryRunsMax) {
-    return loop_->Post([done = std::move(done)] {
-      done(BusyError(absl::StrCat(kDryRunsMax, " dry runs are in progress or queued on this store"),
-                     1'000));
-    });
-  }
-  ++trying_;
   auto run = [this, spec, wanted]() -> absl::StatusOr<v1::DryRunResponse> {
     auto rows = FirstRows(spec, wanted);
     if (!rows.ok()) return rows.status();
@@ -293,11 +286,7 @@ void LocalJobs::DryRun(const JobSpec& spec, uint32_t records, Done<v1::DryRunRes
     if (!result.error.ok()) out.set_error(ToUtf8(FromAbsl(result.error.message())));
     return out;
   };
-  Run<v1::DryRunResponse>(tries_.get(), std::move(run),
-                          [this, done = std::move(done)](auto answer) {
-                            --trying_;
-                            done(std::move(answer));
-                          });
+  Run<v1::DryRunResponse>(tries_.get(), std::move(run), std::move(done));
 }
 
 }  // namespace kvd::jobs

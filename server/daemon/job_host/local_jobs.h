@@ -83,8 +83,8 @@ class LocalJobs : public node::JobStore {
   std::unique_ptr<ThreadWorker> checks_;    // looks at users' code, which may hang for seconds
   std::unique_ptr<ThreadWorker> tries_;     // runs it: may take seconds
   std::unique_ptr<ThreadWorker> compiles_;  // parses and plans queries
-  int trying_ = 0;                          // dry runs, with those that wait; the loop's
-  int input_pages_ = 0;                     // requested and not yet read; used on the loop
+
+  int input_pages_ = 0;  // requested and not yet read; used on the loop
 };
 
 }  // namespace kvd::jobs

@@ -30,11 +30,13 @@ std::shared_ptr<Call> Api::Begin(Method method, Caller caller, std::shared_ptr<R
                                     : std::make_shared<Exchange>(std::move(ends), &entry.handler);
   if (client_.stopped() || lacks_leader) {
     exchange->End(client_.stopped() ? Stopped() : NoLeader());
-  } else if (entry.make && exchange->ticket() != nullptr &&
-             !exchange->ticket()
-                  ->OpenStream(method->name(), method->name() == "LeaseKeepAlive")
-                  .ok()) {
-    exchange->End(Exhausted("too many requests"));
+  } else if (const absl::Status opened =
+                 entry.make && exchange->ticket() != nullptr
+                     ? exchange->ticket()->OpenStream(method->name(),
+                                                      method->name() == "LeaseKeepAlive")
+                     : absl::OkStatus();
+             !opened.ok()) {
+    exchange->End(Exhausted(opened.message()));
   } else if (entry.make) {
     streams_[exchange.get()] = exchange;
     if (leader_watch_ == nullptr) WatchLeader();

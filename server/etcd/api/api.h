@@ -85,6 +85,11 @@ class Exchange : public Call, public std::enable_shared_from_this<Exchange> {
   // Whether the stream may queue a response of `bytes`: its owner has the memory, and is within the
   // limit of bytes. After false, OnDrained follows.
   bool HasRoom(size_t bytes = SIZE_MAX);
+  // Count the requests that a stream has received and not answered against the owner's buffers.
+  absl::Status AddWaiting(size_t bytes, bool renews = false);
+  void RemoveWaiting(size_t bytes) {
+    if (ticket_ != nullptr) ticket_->ReturnBuffers(bytes);
+  }
   // Runs `task` in a turn of the owner, or now if the call has no ticket.
   void RunInTurn(Task task) { ticket_ != nullptr ? ticket_->Continue(std::move(task)) : task(); }
   template <class Self>

@@ -13,6 +13,8 @@ void Exchange::Receive(MessagePtr request) {
   if (ticket_ == nullptr || handler_ == nullptr) return Start();
   received_at_ = api().client().loop()->Now();
   summary_ = Summarize(*request_);
+  if (const absl::Status& refusal = ticket_->connection().refusal; !refusal.ok())
+    return End(Exhausted(refusal.message()));
   if (!ticket_->OpenCall(summary_.cost).ok()) {
     request_.reset(request_->New());
     return ticket_->queue().refusals().Add(summary_.cost.bytes, [self = shared_from_this()] {
@@ -22,6 +24,14 @@ void Exchange::Receive(MessagePtr request) {
   ticket_->Admit(summary_.cost, [self = shared_from_this(), ticket = ticket_] {
     if (!self->EndIfLate()) self->Start();
   });
+}
+
+absl::Status Exchange::AddWaiting(size_t bytes, bool renews) {
+  if (ticket_ == nullptr) return absl::OkStatus();
+  if (!(renews && ticket_->HasRenewalReserve()) && !ticket_->CheckBuffers(bytes).ok())
+    return Exhausted("too many requests");
+  ticket_->AddBuffers(bytes);
+  return absl::OkStatus();
 }
 
 bool Exchange::EndIfLate() {
@@ -119,6 +129,7 @@ void Exchange::End(const absl::Status& status) {
 void Exchange::EndTicket(const absl::Status& status) {
   admission::TicketPtr ticket = std::move(ticket_);
   ticket->ReleaseSlot(status.ok());
+  ticket->NoteOutcome(status);
   if (handler_ == nullptr || request_ == nullptr) return;
   if (!status.ok()) ticket->ResponseSent();
   admission::SlowLog& log = ticket->queue().slow_log();

@@ -37,6 +37,7 @@ struct KeyspaceView {
   // serves no older revision afterwards, even if its replica has not applied the compaction yet.
   std::atomic<int64_t> compacted{-1};
   std::atomic<uint64_t> term{0};
+  std::atomic<bool> leases_have_owners{false};  // from cluster version 25
   // When the group was last seen to have a leader.
   std::atomic<MonotonicTime> led_at{};
 };

@@ -1,5 +1,5 @@
-// Permissions on etcd's leases. As in etcd 3.6, a lease has no owner: a call needs a permission on
-// every key that is attached to it.
+// Permissions on etcd's leases. As in etcd 3.6, a call needs a permission on every key that is
+// attached to the lease. Only a keep-alive by the user that has granted it needs none.
 //
 //   write  revoke the lease, keep it alive, or attach a key to it
 //   read   list its keys, or list all leases

@@ -16,7 +16,7 @@ namespace {
 void OnGrant(const pb::LeaseGrantRequest& request, const ExchangePtr& x) {
   if (request.ttl() > kLeaseSecondsMax)
     return x->End(Refusal(absl::StatusCode::kOutOfRange, "too large lease TTL"));
-  GrantLease(request, &x->api().client(), OrEnd(x, [x](wire::EtcdAnswer& answer) {
+  GrantLease(request, x.get(), OrEnd(x, [x](wire::EtcdAnswer& answer) {
                pb::LeaseGrantResponse response;
                response.set_id(answer.lease().id());
                response.set_ttl(answer.lease().ttl());
@@ -85,20 +85,26 @@ class KeepAliveStream : public Exchange {
   using Exchange::Exchange;
 
   void Receive(MessagePtr request) override {
-    constexpr size_t kUnderWayMax = 100'000;
     if (ended()) return;
+    const bool has_owners = api().view().leases_have_owners;
     Needed needed(api().view().prefix, *request);
+    needed.need().admits_former_user = has_owners;
     absl::Status allowed = Admit(needed, *request);
-    if (answers_.size() >= kUnderWayMax) allowed.Update(Exhausted("too many requests"));
+    if (allowed.ok()) allowed = AddWaiting(kRenewalBytes, /*renews=*/true);
     if (!allowed.ok()) return End(allowed);
-    int64_t id = static_cast<pb::LeaseKeepAliveRequest&>(*request).id();
     Slot* slot = &answers_.emplace_back();
-    CheckLeases({id}, acl::Right::kWrite, request->GetDescriptor(), shared_from_this(),
-                [this, id, slot](const absl::Status& verdict) {
-                  if (verdict.ok()) return Renew(id, slot);
-                  *slot = verdict;
-                  SendAnswers();
-                });
+    wire::EtcdQuery query;
+    query.mutable_keep_alive()->set_id(static_cast<pb::LeaseKeepAliveRequest&>(*request).id());
+    const service::Peer& peer = caller().peer;
+    if (peer.former_user != nullptr) {
+      query.set_lease_owner(peer.former_user->owner());
+      // A token of an earlier password must not renew the leases that were granted since.
+      if (peer.superseded) query.set_excluded_credential(peer.former_user->credential());
+    } else if (!MayUseAllKeys(peer, api().view().prefix, acl::Right::kWrite)) {
+      if (!has_owners) return RenewByKeys(query.keep_alive().id(), slot);
+      query.set_lease_owner(peer.rights->owner());
+    }
+    Renew(std::move(query), slot);
   }
 
   void EndOfRequests() override {
@@ -109,14 +115,33 @@ class KeepAliveStream : public Exchange {
  private:
   using Slot = std::optional<absl::StatusOr<wire::EtcdAnswer>>;
 
-  void Renew(int64_t id, Slot* slot) {
-    wire::EtcdQuery query;
-    query.mutable_keep_alive()->set_id(id);
+  static constexpr size_t kRenewalBytes = 1 << 10;
+
+  void Renew(wire::EtcdQuery query, Slot* slot) {
+    auto take = [this, slot](wire::EtcdAnswer& answer) {
+      if (ended()) return;
+      if (answer.foreign_lease()) return RenewByKeys(answer.lease().id(), slot);
+      *slot = std::move(answer);
+      SendAnswers();
+    };
     api().client().Read(std::move(query), Freshness::kLinearizable,
-                        OrEnd(shared_from_this(), [this, slot](wire::EtcdAnswer& answer) {
-                          *slot = std::move(answer);
-                          SendAnswers();
-                        }));
+                        OrEnd(shared_from_this(), take));
+  }
+
+  // The lease is not the caller's own, so the permissions on its keys decide.
+  void RenewByKeys(int64_t id, Slot* slot) {
+    auto decided = [this, id, slot](const absl::Status& verdict) {
+      wire::EtcdQuery query;
+      query.mutable_keep_alive()->set_id(id);
+      if (verdict.ok()) return Renew(std::move(query), slot);
+      *slot = verdict;
+      SendAnswers();
+    };
+    // An expired token is refused here.
+    const absl::Status admitted = Readmit(pb::LeaseKeepAliveRequest::default_instance());
+    if (!admitted.ok()) return decided(admitted);
+    CheckLeases({id}, acl::Right::kWrite, pb::LeaseKeepAliveRequest::descriptor(),
+                shared_from_this(), decided);
   }
 
   void SendAnswers() {
@@ -128,6 +153,7 @@ class KeepAliveStream : public Exchange {
       pb::LeaseKeepAliveResponse response;
       response.set_id(answer->lease().id());
       response.set_ttl(answer->lease().ttl());
+      RemoveWaiting(kRenewalBytes);
       Send(&response, answer->revision());
     }
     if (closed_) End(absl::OkStatus());
@@ -139,7 +165,8 @@ class KeepAliveStream : public Exchange {
 
 }  // namespace
 
-void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done) {
+void GrantLease(pb::LeaseGrantRequest request, Exchange* exchange, KeyspaceClient::Done done) {
+  KeyspaceClient* client = &exchange->api().client();
   constexpr auto kIdMax = static_cast<uint64_t>(std::numeric_limits<int64_t>::max());
   // Ids have 16 hexadecimal digits, as etcd's usually do.
   if (request.id() == 0)
@@ -147,6 +174,11 @@ void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceC
   request.set_ttl(std::max(request.ttl(), kLeaseSecondsMin));
   wire::EtcdCommand command;
   command.mutable_grant()->Swap(&request);
+  const acl::Rights* user = exchange->caller().peer.rights.get();
+  if (user != nullptr && client->view().leases_have_owners) {
+    command.set_lease_owner(user->owner());
+    command.set_lease_credential(user->credential());
+  }
   client->Write(command, std::move(done));
 }
 

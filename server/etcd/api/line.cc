@@ -44,7 +44,7 @@ void Waiter::Join(const std::string& name, int64_t lease, const std::string* val
   if (lease == 0) {
     pb::LeaseGrantRequest grant;
     grant.set_ttl(kOwnLeaseSeconds);
-    return GrantLease(grant, &api().client(),
+    return GrantLease(grant, this,
                       OrEnd(shared_from_this(), [this, name, value](wire::EtcdAnswer& answer) {
                         Join(name, answer.lease().id(), value);
                       }));

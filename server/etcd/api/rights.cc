@@ -104,13 +104,13 @@ const Rules* MakeRules() {
   using namespace v3electionpb;
   constexpr bool kReads = false, kChanges = true;
   auto* rules = new Rules;
-  AddRules<AuthenticateRequest>(Level::kAnybody, kReads, rules);
+  // Patroni reads the member list before it logs in.
+  AddRules<AuthenticateRequest, MemberListRequest, StatusRequest>(Level::kAnybody, kReads, rules);
   AddRules<RangeRequest, PutRequest, DeleteRangeRequest, TxnRequest, CompactionRequest,
            WatchCreateRequest, WatchProgressRequest, LeaseKeepAliveRequest, LeaseTimeToLiveRequest,
-           LeaseLeasesRequest, MemberListRequest, StatusRequest, AlarmRequest,
-           v3lockpb::LockRequest, v3lockpb::UnlockRequest, CampaignRequest, LeaderRequest,
-           ProclaimRequest, ResignRequest, AuthStatusRequest, AuthUserGetRequest,
-           AuthRoleGetRequest>(Level::kUser, kReads, rules);
+           LeaseLeasesRequest, AlarmRequest, v3lockpb::LockRequest, v3lockpb::UnlockRequest,
+           CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest, AuthStatusRequest,
+           AuthUserGetRequest, AuthRoleGetRequest>(Level::kUser, kReads, rules);
   AddRules<LeaseGrantRequest, LeaseRevokeRequest>(Level::kUser, kChanges, rules);
   AddRules<AuthUserListRequest, AuthRoleListRequest>(Level::kMonitor, kReads, rules);
   AddRules<HashRequest, HashKVRequest, SnapshotRequest>(Level::kAdmin, kReads, rules);

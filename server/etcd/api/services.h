@@ -22,8 +22,8 @@ void ServeCopies(Api* api);
 // and `done` is not called.
 void Execute(pb::RequestOp operation, const ExchangePtr& exchange,
              std::function<void(pb::ResponseOp*, int64_t revision)> done);
-// Grants a lease. Its id is chosen if `request` has none.
-void GrantLease(pb::LeaseGrantRequest request, KeyspaceClient* client, KeyspaceClient::Done done);
+// Grants a lease to the caller. Its id is chosen if `request` has none.
+void GrantLease(pb::LeaseGrantRequest request, Exchange* exchange, KeyspaceClient::Done done);
 // Seconds to live, by id.
 using LeaseList = std::map<int64_t, int64_t>;
 void ListLeases(KeyspaceClient* client, Freshness freshness,

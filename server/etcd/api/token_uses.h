@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/mutex.h"
 #include "proto/foundation/runtime/time.h"
 
@@ -11,13 +12,16 @@ namespace kvd::etcd {
 
 class TokenUses {
  public:
-  static constexpr Duration kIdleTimeMax = std::chrono::minutes(15);
+  void set_idle_time_max(Duration time) {
+    MutexLock lock(&mutex_);
+    idle_time_max_ = time;
+  }
 
   // The time at which the token has to be valid: that of its first use, if it is still in use.
   MonotonicTime CheckedAt(const std::string& token, MonotonicTime now) {
     MutexLock lock(&mutex_);
     auto use = uses_.find(token);
-    return use != uses_.end() && now < use->second.last + kIdleTimeMax ? use->second.first : now;
+    return use != uses_.end() && now < use->second.last + idle_time_max_ ? use->second.first : now;
   }
 
   // Requires: the token was valid at CheckedAt.
@@ -25,8 +29,10 @@ class TokenUses {
     MutexLock lock(&mutex_);
     uses_.try_emplace(token, Use{now, now}).first->second.last = now;
     if (now < next_sweep_) return;
-    next_sweep_ = now + kIdleTimeMax;
-    std::erase_if(uses_, [now](const auto& use) { return now >= use.second.last + kIdleTimeMax; });
+    next_sweep_ = now + idle_time_max_;
+    std::erase_if(uses_, [before = now - idle_time_max_](const auto& use) {
+      return use.second.last <= before;
+    });
   }
 
  private:
@@ -37,6 +43,7 @@ class TokenUses {
 
   Mutex mutex_;
   std::map<std::string, Use> uses_ ABSL_GUARDED_BY(mutex_);
+  Duration idle_time_max_ ABSL_GUARDED_BY(mutex_) = std::chrono::seconds(kTokenSecondsDefault);
   MonotonicTime next_sweep_ ABSL_GUARDED_BY(mutex_) = kLongAgo;
 };
 

@@ -30,16 +30,22 @@ bool IsFiltered(const pb::WatchCreateRequest& watch, const mvccpb::Event& event)
   return std::count(watch.filters().begin(), watch.filters().end(), filter) != 0;
 }
 
+size_t WaitingBytes(const Message& request) { return 256 + request.ByteSizeLong(); }
+
 class WatchStream : public Exchange {
  public:
   using Exchange::Exchange;
 
   void Receive(MessagePtr request) override {
-    constexpr size_t kWaitingMax = 100'000;
     if (ended()) return;
-    if (waiting_.size() >= kWaitingMax) return End(Exhausted("too many requests"));
+    if (absl::Status fits = AddWaiting(WaitingBytes(*request)); !fits.ok()) return End(fits);
     waiting_.push_back(std::move(static_cast<pb::WatchRequest&>(*request)));
     if (!std::exchange(asking_, true)) AskRevision();
+  }
+
+  void EndOfRequests() override {
+    requests_ended_ = true;
+    EndIfRefused();
   }
 
   void OnDrained() override {
@@ -50,6 +56,7 @@ class WatchStream : public Exchange {
  private:
   struct Open {
     pb::WatchCreateRequest request;
+    admission::Holdings::Hold hold;
     WatchId in_hub = 0;
     bool idle = true;  // since the last progress notification was due
   };
@@ -65,37 +72,52 @@ class WatchStream : public Exchange {
     auto serve = [this, count = waiting_.size()](wire::EtcdAnswer& answer) {
       for (size_t i = 0; i < count && !ended(); ++i, waiting_.pop_front()) {
         pb::WatchRequest& request = waiting_.front();
+        RemoveWaiting(WaitingBytes(request));
         if (request.has_create_request()) Create(request.mutable_create_request(), answer);
         if (request.has_cancel_request()) Close(request.cancel_request().watch_id(), {});
         if (request.has_progress_request()) AskProgress(answer.revision());
       }
       asking_ = !waiting_.empty() && !ended();
-      if (asking_) AskRevision();
+      asking_ ? AskRevision() : EndIfRefused();
     };
     api().client().Read({}, Freshness::kStale, OrEnd(shared_from_this(), serve));
   }
 
   // Empty, or why the watch is refused.
-  std::string Check(const pb::WatchCreateRequest& request) {
+  std::string Check(const pb::WatchCreateRequest& request, admission::Holdings::Hold* hold) {
     // An older rule of rights must not stay in force for the other watches.
     CheckRights();
     Needed needed(api().view().prefix, request);
     absl::Status allowed = Admit(needed, request);
     if (absl::IsUnavailable(allowed)) End(allowed);
-    if (!allowed.ok()) return AsGoError(allowed);
+    if (!allowed.ok()) return Refuse(allowed);
     const std::string& end = request.range_end();
     if (!end.empty() && end != std::string(1, '\0') && request.key() >= end)
       return "mvcc: watcher range is empty";
     if (request.watch_id() != 0 && watches_.contains(request.watch_id()))
       return "mvcc: duplicate watch ID provided on the WatchStream";
+    if (ticket() == nullptr) return "";
+    // The stream, the hub and its index each keep copies of the range.
+    constexpr size_t kWatchBytes = 1 << 10, kRequestCopies = 5;
+    auto taken = ticket()->Take(admission::Held::kWatches,
+                                kWatchBytes + kRequestCopies * request.ByteSizeLong());
+    if (!taken.ok()) return Refuse(Exhausted(taken.status().message()));
+    *hold = *std::move(taken);
     return "";
+  }
+
+  std::string Refuse(const absl::Status& error) {
+    refusal_ = error;
+    if (ticket() != nullptr) ticket()->NoteOutcome(error);
+    return AsGoError(error);
   }
 
   void Create(pb::WatchCreateRequest* request, const wire::EtcdAnswer& now) {
     if (request->key().empty()) request->set_key(std::string(1, '\0'));
     pb::WatchResponse created;
     created.set_created(true);
-    created.set_cancel_reason(Check(*request));
+    admission::Holdings::Hold hold;
+    created.set_cancel_reason(Check(*request, &hold));
     created.set_canceled(!created.cancel_reason().empty());
     int64_t id = created.canceled() ? kNoWatch : request->watch_id();
     if (id == 0) {
@@ -108,6 +130,7 @@ class WatchStream : public Exchange {
     int64_t from = request->start_revision() != 0 ? request->start_revision() : now.revision() + 1;
     Open& open = watches_[id];
     open.request.Swap(request);
+    open.hold = std::move(hold);
     int64_t compacted =
         std::max(now.status().compact_revision(), api().client().view().compacted.load());
     if (from < compacted) return OnCompacted(id, compacted);
@@ -157,8 +180,18 @@ class WatchStream : public Exchange {
       absl::Status allowed = Readmit(watch.request);
       if (!allowed.ok()) refused[id] = allowed;
     }
-    for (const auto& [id, status] : refused)
-      absl::IsUnavailable(status) ? End(status) : Close(id, AsGoError(status));
+    for (const auto& [id, status] : refused) {
+      // After UNAVAILABLE, clients log in again and resume all watches of the stream.
+      if (absl::IsUnauthenticated(status) || absl::IsUnavailable(status))
+        return End(absl::UnavailableError(status.message()));
+      Close(id, AsGoError(refusal_ = status));
+    }
+    EndIfRefused();
+  }
+
+  // Patroni ignores cancellations. It would wait for ever on a stream that can have no more events.
+  void EndIfRefused() {
+    if (requests_ended_ && waiting_.empty() && watches_.empty() && !refusal_.ok()) End(refusal_);
   }
 
   void OnEvents(int64_t id, const Events& events, int64_t revision) {
@@ -241,6 +274,8 @@ class WatchStream : public Exchange {
 
   std::deque<pb::WatchRequest> waiting_;
   bool asking_ = false;
+  bool requests_ended_ = false;
+  absl::Status refusal_;  // of the latest watch that was refused for its rights or a limit
   std::map<int64_t, Open> watches_;
   int64_t next_id_ = 0;
   bool was_full_ = false;  // the hub holds a watch back for lack of room

@@ -11,18 +11,36 @@ CallBridge::~CallBridge() {
 }
 
 void CallBridge::Start(CallServer* server, Method method, Caller caller,
-                       std::vector<MessagePtr> requests) {
+                       std::vector<MessagePtr> requests, bool last) {
   loop_->Post([this, self = shared_from_this(), server, method, caller = std::move(caller),
-               requests = std::move(requests)]() mutable {
+               requests = std::move(requests), last]() mutable {
     streams_ = method->server_streaming();
     caller.peer.began = loop_->Now();
     std::shared_ptr<Call> call = server->Begin(method, std::move(caller), self);
-    for (MessagePtr& request : requests) {
-      if (!over_) call->Receive(std::move(request));
-    }
-    if (!over_ && method->client_streaming()) call->EndOfRequests();
     if (!over_) call_ = std::move(call);
+    Deliver(std::move(requests), last && method->client_streaming());
   });
+}
+
+void CallBridge::Continue(std::vector<MessagePtr> requests, bool last) {
+  delivering_ = true;
+  loop_->Post([this, self = shared_from_this(), requests = std::move(requests), last]() mutable {
+    if (over_) return;
+    ticket->connection().usage.requests += requests.size();
+    ticket->Continue([this, self, requests = std::move(requests), last]() mutable {
+      Deliver(std::move(requests), last);
+      delivering_ = false;
+      wake_();
+    });
+  });
+}
+
+void CallBridge::Deliver(std::vector<MessagePtr> requests, bool ends_stream) {
+  const std::shared_ptr<Call> call = call_;
+  for (MessagePtr& request : requests) {
+    if (!over_) call->Receive(std::move(request));
+  }
+  if (!over_ && ends_stream) call->EndOfRequests();
 }
 
 CallBridge::Output CallBridge::Take() {

@@ -27,8 +27,12 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
   ~CallBridge() override;
 
   // For the gateway's thread.
-  // Begins the call with all its requests. Once.
-  void Start(CallServer* server, Method method, Caller caller, std::vector<MessagePtr> requests);
+  // Begins the call with its first requests. Once. `last`: no further ones follow.
+  void Start(CallServer* server, Method method, Caller caller, std::vector<MessagePtr> requests,
+             bool last = true);
+  // Passes further requests in a turn of the call's owner. Requires: !delivering().
+  void Continue(std::vector<MessagePtr> requests, bool last);
+  bool delivering() const { return delivering_; }
   Output Take();
   // The socket has taken all responses that Take has returned.
   void MarkSent();
@@ -44,9 +48,12 @@ class CallBridge : public Reply, public std::enable_shared_from_this<CallBridge>
   // A stream's response also exists as JSON, and in the buffer of its connection.
   static constexpr size_t kCopies = 4;
 
+  void Deliver(std::vector<MessagePtr> requests, bool ends_stream);
+
   Loop* const loop_;
   const std::function<void()> wake_;
   std::atomic<size_t> unsent_bytes_{0};
+  std::atomic<bool> delivering_{false};
   size_t taken_bytes_ = 0;  // the gateway thread's: taken and not marked as sent
 
   // The loop's.

@@ -27,6 +27,7 @@ class CallTask : public service::HttpTask {
     ended_ = output.end.has_value();
     return output;
   }
+  CallBridge& call() const { return *call_; }
 
  private:
   const std::shared_ptr<CallBridge> call_;
@@ -70,6 +71,17 @@ class StreamTask final : public CallTask {
     if (output.end) End(*output.end, writer);
   }
 
+  // As in etcd, the stream of requests ends before the first one that is malformed.
+  size_t TakeBody(std::string_view body, bool complete) override {
+    if (requests_ended_) return body.size();
+    StreamedRequests parsed = ParseStreamed(method_->input_type(), body);
+    requests_ended_ = complete || parsed.malformed;
+    if (requests_ended_ || !parsed.requests.empty())
+      call().Continue(std::move(parsed.requests), requests_ended_);
+    return parsed.bytes;
+  }
+  bool WantsBody() const override { return !call().delivering(); }
+
  private:
   // The first object of the stream determines the HTTP status.
   void StartOnce(absl::StatusCode code, HttpWriter* writer) {
@@ -84,6 +96,7 @@ class StreamTask final : public CallTask {
 
   const Method method_;
   bool started_ = false;
+  bool requests_ended_ = false;
 };
 
 class HealthTask final : public CallTask {

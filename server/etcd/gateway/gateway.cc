@@ -91,11 +91,20 @@ Gateway::Result Gateway::Handle(const HttpRequest& request, const Wake& wake) {
   if (path == "/metrics") {
     if (auto forbidden = service::CheckClientCertificate(request.peer)) return *forbidden;
     return HttpResponse{200, "text/plain; version=0.0.4",
-                        MetricsOf(request.peer.label, metrics_())};
+                        MetricsOf(request.peer.label, metrics_(request.peer))};
   }
   return HttpResponse{200, kJsonType,
                       absl::StrCat(R"({"etcdserver":")", kEtcdVersion, R"(","etcdcluster":")",
                                    kEtcdClusterVersion, R"("})")};
+}
+
+bool Gateway::HandlesEarly(const std::string& path, std::string_view body) {
+  constexpr size_t kFirstRequestBytesMax = 64 << 10;
+  const std::optional<std::string_view> route = WithoutVersion(path);
+  const Method method = route ? MethodAt(*route) : nullptr;
+  return method != nullptr && method->client_streaming() &&
+         !ParseStreamed(method->input_type(), body.substr(0, kFirstRequestBytesMax))
+              .requests.empty();
 }
 
 HttpResponse Gateway::Reject(const absl::Status& error) { return ErrorResponse(error); }
@@ -108,7 +117,8 @@ Gateway::Result Gateway::StartCall(Method method, const HttpRequest& request, co
     return Reject(unknown ? absl::UnknownError(requests.status().message()) : requests.status());
   }
   auto call = std::make_shared<CallBridge>(loop_, wake);
-  call->Start(server_, method, CallerOf(request), *std::move(requests));
+  call->Start(server_, method, CallerOf(request), *std::move(requests),
+              /*last=*/!request.body_follows);
   return MakeCallTask(std::move(call), method);
 }
 
@@ -120,7 +130,7 @@ Gateway::Result Gateway::StartProbe(const Probe& probe, const service::HttpPeer&
   Caller caller;
   caller.requires_leader = true;
   caller.keyspace = peer.label;
-  caller.peer.address = peer.address;
+  // Without an address, a probe is not refused for the other connections of its host.
   caller.peer.tls = has_tls_;
   if (has_tls_) caller.peer.certified = kStoreUser;
   auto range = std::make_unique<etcdserverpb::RangeRequest>();

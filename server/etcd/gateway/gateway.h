@@ -23,7 +23,7 @@ class Gateway final : public service::HttpHandler {
                                                   .linger_timeout = std::chrono::seconds(2)};
 
   // Renders /metrics, on the HTTP server's thread.
-  using Metrics = std::function<std::string()>;
+  using Metrics = std::function<std::string(const service::HttpPeer&)>;
   // Returns the cluster's role, on that thread.
   using Role = std::function<kvd::v1::ClusterRole::Kind()>;
 
@@ -37,6 +37,7 @@ class Gateway final : public service::HttpHandler {
         role_(std::move(role)) {}
 
   Result Handle(const service::HttpRequest& request, const Wake& wake) override;
+  bool HandlesEarly(const std::string& path, std::string_view body) override;
   service::HttpResponse Reject(const absl::Status& error) override;
 
  private:

@@ -55,7 +55,8 @@ absl::Status CommandRunner::PlanGrant(const etcdserverpb::LeaseGrantRequest& gra
   if (reader_.keyspace().leases.contains(grant.id())) return Unfit("lease already exists");
   answer_.mutable_lease()->set_id(grant.id());
   answer_.mutable_lease()->set_ttl(grant.ttl());
-  return CheckRoom(reader_.keyspace(), 1);
+  // The leader has checked the share of an owner.
+  return command_.lease_owner().empty() ? CheckRoom(reader_.keyspace(), 1) : absl::OkStatus();
 }
 
 absl::Status CommandRunner::PlanRevoke(const Command::Revoke& revoke) {
@@ -109,7 +110,8 @@ absl::Status CommandRunner::PlanLoad(const v1::LoadRequest& load) {
 
 void CommandRunner::Grant(const etcdserverpb::LeaseGrantRequest& grant, Keyspace* keyspace,
                           storage::WriteBatch* batch) const {
-  keyspace->leases.try_emplace(grant.id(), LeaseRecord{grant.ttl(), reader_.now()});
+  keyspace->AddLease(grant.id(), {grant.ttl(), reader_.now(), command_.lease_owner(),
+                                  command_.lease_credential()});
   keyspace->StoreLease(grant.id(), *batch, reader_.group());
 }
 
@@ -136,7 +138,7 @@ void CommandRunner::CommitRecords(Keyspace* keyspace, storage::WriteBatch* batch
       return DropEvents(keyspace->compacted, keyspace, batch);
     case Command::kGrant: return Grant(command_.grant(), keyspace, batch);
     case Command::kRevoke:
-      keyspace->leases.erase(command_.revoke().id());
+      keyspace->EraseLease(command_.revoke().id());
       return keyspace->StoreLease(command_.revoke().id(), *batch, reader_.group());
     case Command::kLoad: {
       if (!answer_.load().applied()) return;

@@ -14,9 +14,6 @@ namespace kvd::etcd {
 
 namespace wire = internal::v1;
 
-// Each replica keeps all leases in memory.
-inline constexpr size_t kLeasesMax = 2'000'000;
-
 class CommandRunner {
  public:
   // The arguments outlive it. The reader's now() is the command's timestamp.

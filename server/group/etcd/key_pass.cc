@@ -54,7 +54,7 @@ void KeyPass::Commit(Keyspace* keyspace, storage::WriteBatch* batch) const {
     if (lease == 0) continue;
     Relink(reader_.group(), row.key, 0, lease, *batch);
     // The primary has revoked it just after the replicated time, so it expires at once.
-    if (keyspace->leases.try_emplace(lease, LeaseRecord{1, reader_.now()}).second)
+    if (keyspace->AddLease(lease, {1, reader_.now()}))
       keyspace->StoreLease(lease, *batch, reader_.group());
   }
   index.started = true;

@@ -1,6 +1,7 @@
 #include "server/group/etcd/keyspace.h"
 
 #include "proto/foundation/encoding/codec.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/group/etcd/errors.h"
 #include "server/storage/mvcc/mvcc_key.h"
@@ -27,13 +28,37 @@ absl::Status Keyspace::CheckServes(const std::string& name, uint64_t id) const {
   return id < spec.id || spec.deleted ? NoKeyspace(name) : absl::OkStatus();
 }
 
+bool Keyspace::AddLease(int64_t id, LeaseRecord lease) {
+  const auto [entry, added] = leases.try_emplace(id, std::move(lease));
+  if (added) ++lease_counts[entry->second.owner];
+  return added;
+}
+
+void Keyspace::EraseLease(int64_t id) {
+  const auto lease = leases.extract(id);
+  if (lease && --lease_counts.at(lease.mapped().owner) == 0)
+    lease_counts.erase(lease.mapped().owner);
+}
+
+Holding Keyspace::HoldingOf(const std::string& owner, size_t capacity) const {
+  const size_t own = lease_counts.contains(owner) ? lease_counts.at(owner) : 0;
+  return {
+      owner.empty() && spec.named() ? "keyspace:" + spec.name : HolderOfUser(NameOfOwner(owner)),
+      "etcd-leases", own, LeaseShareOf(capacity, leases.size() - own, kLeasesMax)};
+}
+
 bool Keyspace::Take(std::string_view name, std::string_view bytes) {
   Reader r(bytes);
   Reader id(name.substr(1));
   if (name[0] == kLeaseRecord) {
-    LeaseRecord& lease = leases[static_cast<int64_t>(id.Fixed64())];
-    lease.ttl_s = r.SignedVarint();
-    lease.granted = Timestamp(r.Fixed64());
+    LeaseRecord lease{.ttl_s = r.SignedVarint(), .granted = Timestamp(r.Fixed64())};
+    if (r.ok() && !r.Done()) {
+      lease.owner = r.Bytes();
+      lease.credential = r.Fixed64();
+    }
+    const auto number = static_cast<int64_t>(id.Fixed64());
+    EraseLease(number);
+    AddLease(number, std::move(lease));
   } else {
     revision = r.SignedVarint();
     compacted = r.SignedVarint();
@@ -74,6 +99,10 @@ void Keyspace::StoreLease(int64_t id, storage::WriteBatch& batch, GroupId group)
   Writer w(&out);
   w.SignedVarint(lease->second.ttl_s);
   w.Fixed64(lease->second.granted.value());
+  if (!lease->second.owner.empty()) {
+    w.Bytes(lease->second.owner);
+    w.Fixed64(lease->second.credential);
+  }
   batch.Put(key, out);
 }
 

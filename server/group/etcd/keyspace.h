@@ -2,7 +2,8 @@
 // Numbers in names are big-endian; keys are without kvd's prefix. Pure.
 //
 //   meta "E"                         the fields of Keyspace, but for the leases
-//   meta "L" lease (8 B)             its time to live in seconds, the timestamp of its grant
+//   meta "L" lease (8 B)             its time to live in seconds, the timestamp of its grant; from
+//                                    cluster version 25, if it has one: its owner, credential (8 B)
 //   meta "K" lease (8 B) key         the key has this lease
 //   meta "R" revision (8 B) n (4 B)  the revision's n-th change: timestamp (8 B), key (length and
 //                                    bytes), and the version if a later change of the same revision
@@ -17,6 +18,7 @@
 #include <string_view>
 
 #include "proto/foundation/base/ids.h"
+#include "proto/foundation/base/share.h"
 #include "proto/types/etcd_keyspace.h"
 #include "proto/types/timestamp.h"
 #include "server/group/etcd/key_index.h"
@@ -27,7 +29,12 @@ namespace kvd::etcd {
 struct LeaseRecord {
   int64_t ttl_s = 0;
   Timestamp granted;
+  std::string owner = {};   // empty: none
+  uint64_t credential = 0;  // of the owner, at the grant
 };
+
+// The most leases of one owner, and of all if they have none.
+inline constexpr size_t kLeasesMax = 2'000'000;
 
 struct Keyspace {
   static constexpr char kHeadRecord = 'E';
@@ -38,7 +45,8 @@ struct Keyspace {
   Timestamp oldest_at;     // of the oldest revision that can
   // The first revision that has "R" records, or will have.
   int64_t events_from = 0;
-  std::map<int64_t, LeaseRecord> leases;
+  std::map<int64_t, LeaseRecord> leases;       // changed by AddLease and EraseLease
+  std::map<std::string, size_t> lease_counts;  // by owner
 
   // From cluster version 11 on.
   KeyspaceSpec spec;
@@ -60,6 +68,12 @@ struct Keyspace {
   Timestamp pin() const {
     return open() && !purged_at ? Timestamp(oldest_at.value() - 1) : kTimestampMax;
   }
+
+  // Returns false if the lease exists already.
+  bool AddLease(int64_t id, LeaseRecord lease);
+  void EraseLease(int64_t id);
+  // The owner's leases, and its share of `capacity`.
+  Holding HoldingOf(const std::string& owner, size_t capacity) const;
 
   // Takes over an "E" or "L" record. False if it is malformed.
   bool Take(std::string_view name, std::string_view bytes);

@@ -58,13 +58,12 @@ void ReplaceBuckets(const LeaseBuckets& replacement, GroupId group, Timestamp no
     auto bucket = replacement.buckets.find(BucketOfLease(lease.first, replacement.count));
     if (bucket == replacement.buckets.end() || std::ranges::binary_search(bucket->second, lease))
       continue;
-    keyspace->leases.erase(lease.first);
+    keyspace->EraseLease(lease.first);
     keyspace->StoreLease(lease.first, *batch, group);
   }
   for (const auto& [number, leases] : replacement.buckets) {
     for (auto [id, ttl_s] : leases) {
-      if (keyspace->leases.try_emplace(id, LeaseRecord{ttl_s, now}).second)
-        keyspace->StoreLease(id, *batch, group);
+      if (keyspace->AddLease(id, {ttl_s, now})) keyspace->StoreLease(id, *batch, group);
     }
   }
 }

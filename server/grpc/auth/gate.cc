@@ -185,8 +185,15 @@ void Gate::Resolve(Peer* peer) const {
   peer->user_id = user != nullptr ? user->id() : 0;
   peer->etcd_keyspace = user != nullptr ? user->etcd_keyspace() : "";
   peer->level = Level::kAnybody;
-  peer->rights = nullptr;
+  peer->rights = peer->former_user = nullptr;
   bool off = rules == nullptr || !rules->enabled();
+  if (!off && user == nullptr && !peer->token.empty()) {
+    if (const acl::Rules::Token former = rules->ReadToken(peer->token); former.user != nullptr) {
+      peer->former_user = {rules, former.user};
+      peer->superseded = former.superseded;
+      peer->etcd_keyspace = former.user->etcd_keyspace();
+    }
+  }
   if (peer->name == kStoreUser || (off && !peer->tls && policy_.plain)) {
     peer->level = Level::kStore;
   } else if (off && peer->tls &&
@@ -216,6 +223,11 @@ absl::Status Gate::Decide(Peer* peer, const acl::Need& need) const {
             "of any store, without --user"),
         ErrorReason::kPermissionsUnknown);
   if (need.level <= peer->level) return absl::OkStatus();
+  if (need.admits_former_user && peer->former_user != nullptr) {
+    return peer->former_user->CountKeepAlive(loop_->Now())
+               ? absl::OkStatus()
+               : BusyError("too many keep-alives with an expired token", 1'000);
+  }
   if (peer->rights == nullptr) return peer->refusal;
   absl::Status allowed = peer->rights->Check(need);
   return allowed.ok() && need.reads_at != 0 && !peer->rights->admin() ? CheckKeyspaceAges(need)

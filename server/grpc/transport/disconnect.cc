@@ -12,9 +12,8 @@
 #include "absl/strings/strip.h"
 
 namespace kvd::service {
-namespace {
 
-bool HasPeerAmong(int fd, const std::set<std::string>& addresses) {
+std::string PeerAddressOfSocket(int fd) {
   sockaddr_storage storage = {};
   auto* peer = reinterpret_cast<sockaddr*>(&storage);
   socklen_t size = sizeof storage;
@@ -22,25 +21,27 @@ bool HasPeerAmong(int fd, const std::set<std::string>& addresses) {
   if (getpeername(fd, peer, &size) != 0 ||
       getnameinfo(peer, size, host, sizeof host, port, sizeof port,
                   NI_NUMERICHOST | NI_NUMERICSERV) != 0)
-    return false;
-  return addresses.contains(absl::StrCat("[", host, "]:", port)) ||
-         addresses.contains(absl::StrCat(absl::StripPrefix(host, "::ffff:"), ":", port));
+    return "";
+  const absl::string_view name = absl::StripPrefix(host, "::ffff:");
+  return name.find(':') == name.npos ? absl::StrCat(name, ":", port)
+                                     : absl::StrCat("[", host, "]:", port);
 }
 
-}  // namespace
-
 size_t DisconnectPeers(const std::set<std::string>& addresses) {
+  auto is_selected = [&addresses](int fd) {
+    const std::string address = PeerAddressOfSocket(fd);
+    return !address.empty() && addresses.contains(address);
+  };
   size_t closed = 0;
   std::error_code error;
   for (std::filesystem::directory_iterator entry("/proc/self/fd", error), end; entry != end;
        entry.increment(error)) {
     int fd = -1;
-    if (!absl::SimpleAtoi(entry->path().filename().string(), &fd) || !HasPeerAmong(fd, addresses))
-      continue;
+    if (!absl::SimpleAtoi(entry->path().filename().string(), &fd) || !is_selected(fd)) continue;
     // Another thread can close the descriptor and reuse its number, but not that of the duplicate.
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) continue;
-    if (HasPeerAmong(own, addresses) && shutdown(own, SHUT_RDWR) == 0) ++closed;
+    if (is_selected(own) && shutdown(own, SHUT_RDWR) == 0) ++closed;
     close(own);
   }
   return closed;

@@ -5,7 +5,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -15,7 +14,6 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/foundation/base/descriptor_limit.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/grpc/transport/first_bytes.h"
 #include "server/grpc/transport/response_batch.h"
@@ -63,7 +61,6 @@ void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience)
 }
 
 absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& address) {
-  int limit = RaiseDescriptorLimit();
   auto sockets = service::ListenOn(address);
   if (!sockets.ok()) return sockets.status();
   int wake_event = eventfd(0, EFD_CLOEXEC);
@@ -71,15 +68,11 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Bind(const std::string& addr
     for (int fd : *sockets) close(fd);
     return absl::UnavailableError(std::strerror(errno));
   }
-  int connection_descriptor_max =
-      limit - std::min(limit / 2, StateDescriptors(limit) + ListenerLimits::kOtherDescriptors);
-  return std::unique_ptr<Listener>(new Listener(*sockets, wake_event, connection_descriptor_max));
+  return std::unique_ptr<Listener>(new Listener(*sockets, wake_event));
 }
 
-Listener::Listener(const std::vector<int>& sockets, int wake_event, int connection_descriptor_max)
-    : own_sockets_(sockets),
-      wake_event_(wake_event),
-      connection_descriptor_max_(connection_descriptor_max) {
+Listener::Listener(const std::vector<int>& sockets, int wake_event)
+    : own_sockets_(sockets), wake_event_(wake_event) {
   for (int fd : sockets) sockets_[fd] = "";
   thread_ = std::thread([this] { AcceptLoop(); });
 }
@@ -97,6 +90,7 @@ void Listener::AddTo(grpc::ServerBuilder& builder, const service::PortSecurity& 
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
         std::move(credentials));
   };
+  admit_ = security.admit;
   int slots = keyspaces_ != nullptr ? service::kConnectionSlots : 1;
   for (int slot = 0; slot < slots; ++slot) {
     if (security.plain) plain_.push_back(add(PortCredentials(nullptr, slot)));
@@ -184,15 +178,7 @@ bool Listener::AcceptFrom(int socket) {
       service::TurnAway(fd);
       continue;
     }
-    bool full = fd >= connection_descriptor_max_;
-    if (full && !full_) {
-      spdlog::warn(
-          "connections have reached their limit of {} file descriptors; new connections are "
-          "refused",
-          connection_descriptor_max_);
-    }
-    full_ = full;
-    if (full) {
+    if (!admit_(fd)) {
       close(fd);
       continue;
     }

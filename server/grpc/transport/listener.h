@@ -48,8 +48,6 @@ struct ListenerLimits {
   // Of gRPC's buffers for all connections together. What was answered and is not taken has a bound
   // of its own: server/admission.
   static constexpr size_t kMemoryBytes = size_t{1} << 30;
-  // Descriptors reserved for the Raft log, other files and outgoing connections.
-  static constexpr int kOtherDescriptors = 512;
 };
 
 // Those that a test may want smaller, to see what comes of them.
@@ -61,7 +59,7 @@ struct ListenerPatience {
   int streams_max = ListenerLimits::kStreamsMax;
 };
 
-// Sets all of the above but the descriptors, which are Listener's.
+// Sets all of the above but the descriptors, which ClientConnections limits.
 void ApplyLimits(grpc::ServerBuilder& builder, const ListenerPatience& patience = {});
 
 // Accepts connections and hands them to a gRPC server. gRPC 1.51's own listener closes for good
@@ -71,7 +69,7 @@ class Listener {
  public:
   // Takes HOST:PORT, on every address that the host stands for. Connections are turned away until
   // Start, so that clients try another store at once. The error is ListenOn's
-  // (server/http/listening_sockets.h). Raises the process's limit of descriptors as far as it may.
+  // (server/http/listening_sockets.h).
   static absl::StatusOr<std::unique_ptr<Listener>> Bind(const std::string& address);
   // Stops.
   ~Listener();
@@ -93,7 +91,7 @@ class Listener {
   void Stop();
 
  private:
-  Listener(const std::vector<int>& sockets, int wake_event, int connection_descriptor_max);
+  Listener(const std::vector<int>& sockets, int wake_event);
   void AcceptLoop();
   // All that wait on a socket. False if the system has nothing left to accept with.
   bool AcceptFrom(int socket);
@@ -118,14 +116,12 @@ class Listener {
   const int wake_event_;
   std::atomic<bool> stopping_{false};
   service::ConnectionKeyspaces* keyspaces_ = nullptr;
-  // Descriptors are given out lowest first: a connection with a higher one is one too many.
-  const int connection_descriptor_max_;
+  std::function<bool(int fd)> admit_;
   // By slot (connection_slot.h). Empty: that kind of connection is not accepted.
   std::vector<std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor>> plain_, tls_;
   TakeHttp http_;                 // null: all connections are gRPC
   std::vector<Accepted> silent_;  // the thread's
   std::atomic<bool> serves_{false};
-  bool full_ = false;  // the thread's
   std::thread thread_;
 };
 

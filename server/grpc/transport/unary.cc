@@ -123,6 +123,8 @@ void UnaryCall::Enqueue() {
   reads_values_ = cost.reads_values;
   absl::Status opened = ticket.OpenCall(cost);
   if (opened.ok()) return ticket.Admit(cost, [this] { Begin(); });
+  // A delayed refusal would keep a surplus connection in memory.
+  if (!ticket.connection().refusal.ok()) return Fail(ToGrpc(opened));
   request_.reset();
   ticket.queue().refusals().Add(cost.bytes, [this, opened] { Fail(ToGrpc(opened)); });
 }
@@ -183,6 +185,7 @@ void UnaryCall::Fail(const grpc::Status& status) {
   if (ticket_) {
     ticket_->ReleaseSlot(/*succeeded=*/false);
     ticket_->ResponseSent();
+    ticket_->NoteOutcome({static_cast<absl::StatusCode>(status.error_code()), ""});
   }
   writer_.FinishWithError(status, this);
 }

@@ -23,6 +23,9 @@ struct DispatcherOptions {
   Duration hold_max = milliseconds(2000);
   size_t held_max = 8192;
   size_t held_bytes_max = 64 << 20;
+  // The capacities that users share: in the cluster, and in each etcd keyspace.
+  size_t leases = 200'000;
+  size_t etcd_leases = 4'000'000;
   watch::WatchBudgets watch;
 };
 

@@ -15,7 +15,8 @@ LeaderServices::LeaderServices(const DispatchContext* context, RequestRouting* r
       watches_(std::make_unique<watch::ChangePolls>(context->loop, context->router,
                                                     context->options.watch)),
       leases_(std::make_unique<lease::LeaseKeeper>(
-          context->loop, context->router, std::bind_front(&LeaderServices::ExecuteIn, this))) {}
+          context->loop, context->router, std::bind_front(&LeaderServices::ExecuteIn, this),
+          context->options.leases)) {}
 
 void LeaderServices::Stop() {
   watches_.reset();
@@ -59,6 +60,8 @@ void LeaderServices::AskOfLeases(const RequestPtr& request, const Route& route) 
                    routing_.Respond(request, route, Timestamp(), std::move(out));
                  });
 }
+
+void LeaderServices::ListHoldings(std::vector<Holding>* out) const { leases_->ListHoldings(out); }
 
 void LeaderServices::OnChanges(GroupId group) {
   watches_->OnChanges(group);

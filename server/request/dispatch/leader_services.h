@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "proto/foundation/base/share.h"
 #include "server/request/dispatch/request_waiting.h"
 
 namespace kvd::service {
@@ -15,6 +16,7 @@ class LeaderServices {
   void AwaitChanges(const RequestPtr& request, const Route& route);
   void AskOfLeases(const RequestPtr& request, const Route& route);
 
+  void ListHoldings(std::vector<Holding>* out) const;
   void OnChanges(GroupId group);
   void OnShardsChanged();
   // Fails the requests in progress. No other call may follow.

@@ -8,6 +8,7 @@
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/items/reservation.h"
 #include "proto/types/own_keys.h"
+#include "server/group/etcd/errors.h"
 #include "server/group/state/transaction_codec.h"
 #include "server/request/forward/proxy_writer.h"
 #include "server/request/protocol/request_keys.h"
@@ -62,6 +63,12 @@ void WritePath::ExecuteWrite(const RequestPtr& request, const Route& route) {
   if (command->kind == shard::CommandKind::kWrite) {
     absl::Status known = FitToClusterVersion(route.here->cluster_version(), &*command);
     if (!known.ok()) return routing_.Refuse(request, route, known);
+  }
+  if (command->kind == shard::CommandKind::kEtcd && command->etcd->has_grant()) {
+    const Holding held = route.here->meta().etcd.HoldingOf(command->etcd->lease_owner(),
+                                                           context_.options.etcd_leases);
+    if (held.count >= held.limit)
+      return routing_.Refuse(request, route, etcd::Exhausted(held.LimitText()));
   }
   if (command->kind == shard::CommandKind::kTransaction &&
       command->transaction->kind == shard::TransactionStepKind::kSettle &&

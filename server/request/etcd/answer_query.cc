@@ -85,14 +85,22 @@ absl::Status ReadTxn(const EtcdQuery& query, const KeyspaceReader& reader, EtcdA
   return absl::OkStatus();
 }
 
-void KeepAlive(int64_t id, shard::DataGroup* group, MonotonicTime now,
-               etcdserverpb::LeaseTimeToLiveResponse* out) {
-  out->set_id(id);
+bool MayRenew(const EtcdQuery& query, const LeaseRecord& lease) {
+  if (query.lease_owner().empty()) return true;
+  return lease.owner == query.lease_owner() &&
+         !(query.has_excluded_credential() && lease.credential == query.excluded_credential());
+}
+
+void KeepAlive(const EtcdQuery& query, shard::DataGroup* group, MonotonicTime now,
+               EtcdAnswer* answer) {
+  const int64_t id = query.keep_alive().id();
+  answer->mutable_lease()->set_id(id);
   auto lease = group->meta().etcd.leases.find(id);
   LeaseClock& clock = group->handlers().etcd.lease_clock();
   if (lease == group->meta().etcd.leases.end() || clock.Left(id, now) == Duration::zero()) return;
+  if (!MayRenew(query, lease->second)) return answer->set_foreign_lease(true);
   clock.Set(id, lease->second.ttl_s, now);
-  out->set_ttl(lease->second.ttl_s);
+  answer->mutable_lease()->set_ttl(lease->second.ttl_s);
 }
 
 absl::Status ReadLease(const etcdserverpb::LeaseTimeToLiveRequest& asked,
@@ -174,9 +182,7 @@ absl::Status AnswerQuery(const EtcdQuery& query, shard::DataGroup* group, Monoto
       return ReadLease(query.time_to_live(), reader,
                        group->handlers().etcd.lease_clock().Left(query.time_to_live().id(), now),
                        answer->mutable_lease());
-    case EtcdQuery::kKeepAlive:
-      KeepAlive(query.keep_alive().id(), group, now, answer->mutable_lease());
-      break;
+    case EtcdQuery::kKeepAlive: KeepAlive(query, group, now, answer); break;
     case EtcdQuery::kLeasesFrom:
       ListLeases(query.leases_from(), meta.etcd, answer->mutable_leases());
       break;

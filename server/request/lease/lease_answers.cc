@@ -14,8 +14,6 @@ namespace kvd::lease {
 namespace {
 
 constexpr size_t kWaitingMax = 10'000;
-// Each user can have this many leases even at kLeasesMax: one user can't lock out the others.
-constexpr size_t kLeasesReservedPerUser = 100;
 
 const std::string& NewOwner(const v1::LeaseRequest& grant) {
   return grant.has_restore() ? grant.restore().owner() : grant.user();
@@ -149,6 +147,16 @@ void LeaseKeeper::ShowKeys(uint64_t id, const Done& done) {
                });
 }
 
+Holding LeaseKeeper::HoldingOf(const std::string& owner) const {
+  const size_t own = terms_.OwnedBy(owner);
+  return {HolderOfUser(NameOfOwner(owner)), "leases", own,
+          LeaseShareOf(capacity_, terms_.all().size() - own, kLeasesMax)};
+}
+
+void LeaseKeeper::ListHoldings(std::vector<Holding>* out) const {
+  for (const auto& [owner, count] : terms_.counts()) out->push_back(HoldingOf(owner));
+}
+
 void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
   uint64_t id = request.lease_ids().empty() ? loop_->random().Next() | 1 : request.lease_ids(0);
   uint64_t ttl_ms = request.ttl_ms();
@@ -173,12 +181,10 @@ void LeaseKeeper::Grant(const v1::LeaseRequest& request, const Done& done) {
   }
   if (ending_.contains(id))
     return done(BusyError("the previous lease with this id is still being deleted", 50));
-  const std::string& owner = NewOwner(request);
-  bool reserved = !owner.empty() && router_->To(office_->group).here->CanRecordLeaseOwners() &&
-                  terms_.OwnedBy(owner) < kLeasesReservedPerUser;
-  if (terms_.all().size() >= kLeasesMax && !reserved)
-    return done(
-        absl::ResourceExhaustedError(absl::StrCat("too many leases: the limit is ", kLeasesMax)));
+  const bool owned = router_->To(office_->group).here->CanRecordLeaseOwners();
+  const Holding held = HoldingOf(owned ? NewOwner(request) : "");
+  if (held.count >= held.limit)
+    return done(absl::ResourceExhaustedError("too many leases: " + held.LimitText()));
   WriteGrant(request, id, /*ended_at=*/0, done);
 }
 

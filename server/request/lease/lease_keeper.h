@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/foundation/base/share.h"
 #include "proto/foundation/runtime/lifetime.h"
 #include "server/request/lease/attached_keys.h"
 #include "server/request/lease/lease_terms.h"
@@ -42,8 +43,8 @@ class LeaseKeeper {
       std::function<void(const Office&, RequestItem, std::function<void(ResponseItem)>)>;
 
   // Both outlive it.
-  LeaseKeeper(Loop* loop, service::Router* router, ExecuteIn execute)
-      : loop_(loop), router_(router), execute_(std::move(execute)) {}
+  LeaseKeeper(Loop* loop, service::Router* router, ExecuteIn execute, size_t capacity)
+      : loop_(loop), router_(router), execute_(std::move(execute)), capacity_(capacity) {}
   // Calls back for all that waits: UNAVAILABLE.
   ~LeaseKeeper();
 
@@ -52,6 +53,8 @@ class LeaseKeeper {
   // The group leads from now on, or no more, or its shards have changed.
   void Look(GroupId group);
   void LookAgain();
+  // Adds the leases by owner.
+  void ListHoldings(std::vector<Holding>* out) const;
 
  private:
   struct Waiting {
@@ -75,6 +78,7 @@ class LeaseKeeper {
   // PERMISSION_DENIED if the request names a lease of a user other than its restricted caller.
   absl::Status CheckOwner(const v1::LeaseRequest& request) const;
   void Revoke(const v1::LeaseRequest& request, const Done& done);
+  Holding HoldingOf(const std::string& owner) const;
   void Grant(const v1::LeaseRequest& request, const Done& done);
   // Writes the records of a new lease if the record that its id has ended has the version
   // `ended_at`; 0: if there is no such record.
@@ -100,6 +104,7 @@ class LeaseKeeper {
   Loop* const loop_;
   service::Router* const router_;
   const ExecuteIn execute_;
+  const size_t capacity_;     // of leases, which their owners share
   std::set<GroupId> groups_;  // on this loop, that have led here
   std::optional<Office> office_;
   uint64_t round_ = 0;  // rises with each office

@@ -30,7 +30,9 @@ class LeaseTerms {
   }
   // Begins a lease, or gives it its whole time again.
   void Begin(uint64_t id, uint64_t ttl_ms, MonotonicTime now) {
-    Lease& lease = leases_[id];
+    const auto [entry, added] = leases_.try_emplace(id);
+    if (added) ++owned_[""];
+    Lease& lease = entry->second;
     order_.erase({lease.until, id});
     lease.ttl_ms = ttl_ms;
     lease.until = now + milliseconds(ttl_ms);
@@ -42,10 +44,11 @@ class LeaseTerms {
     auto found = leases_.find(id);
     if (found == leases_.end()) return;
     std::string before = std::exchange(found->second.owner, owner);
-    if (!before.empty() && --owned_[before] == 0) owned_.erase(before);
-    if (!owner.empty()) ++owned_[owner];
+    ++owned_[owner];
+    if (--owned_[before] == 0) owned_.erase(before);
   }
-  // The number of leases that the user owns.
+  // The numbers of leases by owner; those without one have the empty name.
+  const std::map<std::string, size_t>& counts() const { return owned_; }
   size_t OwnedBy(const std::string& user) const {
     auto found = owned_.find(user);
     return found == owned_.end() ? 0 : found->second;
@@ -59,8 +62,8 @@ class LeaseTerms {
   }
   void Forget(uint64_t id) {
     End(id);
-    SetOwner(id, "");
-    leases_.erase(id);
+    const auto lease = leases_.extract(id);
+    if (lease && --owned_[lease.mapped().owner] == 0) owned_.erase(lease.mapped().owner);
   }
   void Clear() {
     leases_.clear();

@@ -27,6 +27,12 @@ struct ChangePolls::Poll {
   // A response without events: the position of the poll, and the shards of its request.
   v1::ChangesResponse Position() const;
 
+  // The ID of its owner in admission. A store's reader names that of its watch.
+  uint64_t client() const {
+    return request.header().owner() != 0 ? request.header().owner()
+                                         : request.watch().header().owner();
+  }
+
   const WatchBudgets budgets;
   const GroupId group;
   const v1::ChangesRequest request;

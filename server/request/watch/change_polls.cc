@@ -234,6 +234,7 @@ void ChangePolls::Finish(const PollPtr& poll, absl::StatusOr<v1::ChangesResponse
     auto named = group.ids.find(poll->request.watch_id());
     if (named != group.ids.end() && named->second == poll->id) group.ids.erase(named);
     polls_.erase(poll->id);
+    if (--waiting_by_client_.at(poll->client()) == 0) waiting_by_client_.erase(poll->client());
     shard::DataGroup* here = router_->To(poll->group).here;
     if (group.all.empty() && here != nullptr) here->changes().Listen(false);
   }

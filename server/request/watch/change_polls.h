@@ -86,9 +86,10 @@ class ChangePolls {
   service::Router* const router_;
   const WatchBudgets budgets_;
   std::map<GroupId, Group> groups_;
-  std::unordered_map<uint64_t, PollPtr> polls_;  // that wait
-  std::deque<uint64_t> awake_;                   // of those, to be looked at
-  bool looks_ = false;                           // soon
+  std::unordered_map<uint64_t, PollPtr> polls_;   // that wait
+  std::map<uint64_t, size_t> waiting_by_client_;  // their numbers
+  std::deque<uint64_t> awake_;                    // of those, to be looked at
+  bool looks_ = false;                            // soon
   uint64_t next_id_ = 1;
   HistorySearches searches_;
   std::deque<PollPtr> step_queue_;

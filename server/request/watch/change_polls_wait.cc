@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "proto/foundation/base/fault_point.h"
+#include "proto/foundation/base/share.h"
 #include "proto/types/error.h"
 #include "server/request/watch/change_poll.h"
 #include "server/request/watch/change_polls.h"
@@ -10,7 +12,6 @@
 namespace kvd::watch {
 namespace {
 
-constexpr size_t kWaitingMax = 50'000;
 // An idle group's clock stands still. If it is so far behind, a log entry raises it: clients that
 // watch learn up to when they have all changes, and can resume from there.
 constexpr uint64_t kBehindMillisMax = 10'000;
@@ -22,8 +23,16 @@ constexpr int kPollsLookedAtMax = 100;
 void ChangePolls::Wait(const PollPtr& poll) {
   Group& group = groups_[poll->group];
   if (poll->id == 0) {
-    if (polls_.size() >= kWaitingMax)
-      return Finish(poll, BusyError("too many watches are waiting on this store", 1000));
+    constexpr uint64_t kShareMin = 16;
+    size_t& own = waiting_by_client_[poll->client()];
+    const uint64_t share = std::max(ShareOf(budgets_.polls_max, polls_.size() - own), kShareMin);
+    if (own >= share) {
+      return Finish(poll, BusyError(absl::StrCat("too many watches of this client are waiting on "
+                                                 "this store: its limit on watch-polls is ",
+                                                 share),
+                                    1000));
+    }
+    ++own;
     poll->id = next_id_++;
     polls_[poll->id] = poll;
     group.all.insert(poll->id);

@@ -9,6 +9,8 @@
 namespace kvd::watch {
 
 struct WatchBudgets {
+  // The polls that may wait on a loop. Their owners share them.
+  size_t polls_max = 400'000;
   // One step of a history search reads this many versions, or bytes of values.
   size_t step_versions_max = Budget<size_t>(4'000, 32);
   size_t step_bytes_max = Budget<size_t>(4 << 20, 4 << 10);

@@ -73,6 +73,31 @@ TEST(Token, ExpiresAndIsOfOneCluster) {
   EXPECT_EQ(Rules(record).FindByToken(token, 0), nullptr);
 }
 
+TEST(Token, NamesItsUserAfterAChangeOfThePasswordButNotANamesake) {
+  internal::v1::AccessRecord record;
+  record.set_token_key("one");
+  v1::User* user = record.mutable_rules()->add_users();
+  user->set_name("u");
+  user->set_id(1);
+  user->set_password_hash(HashPassword("a password"));
+  const Rules before(record);
+  const std::string token = before.MakeToken(*before.Find("u"), 5000, /*with_identity=*/true);
+  const std::string plain = before.MakeToken(*before.Find("u"), 5000);
+  EXPECT_EQ(before.FindByToken(token, 0), before.Find("u"));
+
+  user->set_password_hash(HashPassword("a password"));
+  const Rules after(record);
+  EXPECT_EQ(after.FindByToken(token, 0), nullptr);
+  EXPECT_EQ(after.ReadToken(token).user, after.Find("u"));
+  EXPECT_TRUE(after.ReadToken(token).superseded);
+  EXPECT_NE(after.Find("u")->credential(), before.Find("u")->credential());
+  for (const std::string& other : {plain, plain + ":", token + "0", "u:6" + token.substr(3)})
+    EXPECT_EQ(after.ReadToken(other).user, nullptr) << other;
+
+  user->set_id(2);
+  EXPECT_EQ(Rules(record).ReadToken(token).user, nullptr);
+}
+
 // Bounds have up to two bytes, so keys of up to three show every gap between grants.
 TEST(Rights, ARangeIsAllowedIfEachOfItsKeysIs) {
   std::vector<std::string> keys = {""};

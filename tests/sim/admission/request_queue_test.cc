@@ -1,7 +1,6 @@
 // The rules of admission, one at a time: turns, slots, memory and logins.
 #include "gtest/gtest.h"
 #include "server/admission/login_queue.h"
-#include "server/admission/open_calls.h"
 #include "server/admission/ticket.h"
 #include "tests/sim/harness/scheduler.h"
 
@@ -269,15 +268,33 @@ TEST_F(RequestQueueTest, IdenticalLoginsJoinASlowCheck) {
   EXPECT_EQ(results[absl::StatusCode::kResourceExhausted], 2);
 }
 
-TEST(OpenCalls, StreamsLeaveConnectionsForOtherCalls) {
-  OpenCalls port(16);
-  std::vector<OpenCalls::Call> streams(8);
-  for (OpenCalls::Call& stream : streams) stream = port.Open("a", true).value();
-  EXPECT_FALSE(port.Open("a", true).ok());
-  EXPECT_TRUE(port.Open("a", false).ok());
-  EXPECT_TRUE(port.Open("b", true).ok());
-  streams.pop_back();
-  EXPECT_TRUE(port.Open("a", true).ok());
+std::vector<Holdings::Hold> TakeAll(Holdings& holdings, Held kind, const std::string& holder,
+                                    uint64_t size = 1) {
+  std::vector<Holdings::Hold> holds;
+  while (auto hold = holdings.Take(kind, holder, size).value_or(nullptr)) holds.push_back(hold);
+  return holds;
+}
+
+TEST(Holdings, EachHolderLeavesRoomForTheNext) {
+  auto holdings = std::make_shared<Holdings>(Holdings::Capacities{.streams = 1'600});
+  auto first = TakeAll(*holdings, Held::kStreams, "user:a");
+  EXPECT_EQ(first.size(), 1'200);
+  EXPECT_EQ(holdings->Take(Held::kStreams, "user:a").status().message(),
+            "user:a has reached its limit on streams, which is 1200 (see kvctl top)");
+  EXPECT_TRUE(holdings->Take(Held::kRequestStreams, "user:a").ok());
+  const auto second = TakeAll(*holdings, Held::kStreams, "user:b");
+  EXPECT_EQ(second.size(), 300);
+  first.clear();
+  EXPECT_EQ(TakeAll(*holdings, Held::kStreams, "user:c").size(), 975);
+  ASSERT_EQ(holdings->List().size(), 1);
+  EXPECT_EQ(holdings->List()[0].limit, 1'200);
+}
+
+TEST(Holdings, LargerObjectsHaveALowerLimit) {
+  auto holdings = std::make_shared<Holdings>(Holdings::Capacities{.watch_bytes = 400'000});
+  EXPECT_EQ(TakeAll(*holdings, Held::kWatches, "a", 1'000).size(), 300);
+  EXPECT_EQ(TakeAll(*holdings, Held::kWatches, "a", 10'000).size(), 30);
+  EXPECT_EQ(TakeAll(*holdings, Held::kWatches, "a", 1'000'000).size(), 16);
 }
 
 TEST_F(RequestQueueTest, AnOwnerWithABacklogPausesOnlyOnASharedLoop) {

@@ -43,7 +43,15 @@ struct OwnerRow {
     waiting += owner.waiting();
     memory += owner.memory_bytes();
     disk += owner.disk_bytes();
-    connections += owner.connection_count();
+    uint64_t open = 0;
+    for (const v1::ClientOwner::Holding& holding : owner.holdings()) {
+      const std::string& kind = holding.kind();
+      if (kind == "connections") open = holding.count();
+      if (kind == "watches") watches += holding.count();
+      if (kind.ends_with("leases")) leases += holding.count();
+      if (kind == "bulk-changes") changes += holding.count();
+    }
+    connections += owner.holdings().empty() ? owner.connection_count() : open;
     for (const auto& method : usage.streams()) streams += method.second;
   }
 
@@ -62,14 +70,21 @@ struct OwnerRow {
             absl::StrCat(connections),
             absl::StrCat(streams),
             absl::StrCat(jobs),
-            HumanBytes(disk)};
+            HumanBytes(disk),
+            absl::StrCat(watches),
+            absl::StrCat(leases),
+            absl::StrCat(changes)};
   }
 
-  // A request counts as 4 KiB.
-  uint64_t Load() const { return 4096 * (requests + waiting + streams + jobs) + received + sent; }
+  // A request counts as 4 KiB, and an idle object as 1 KiB.
+  uint64_t Load() const {
+    return 4096 * (requests + waiting + streams + jobs) + received + sent +
+           1024 * (connections + watches + leases + changes);
+  }
 
   uint64_t requests = 0, received = 0, sent = 0, queued_us = 0, rejected = 0;
   uint64_t waiting = 0, memory = 0, connections = 0, streams = 0, jobs = 0, disk = 0;
+  uint64_t watches = 0, leases = 0, changes = 0;
 };
 
 }  // namespace
@@ -94,9 +109,9 @@ std::string OwnersText(const v1::ListClientsResponse& before, const v1::ListClie
     ++owners[OwnerLabel(v1::ClientOwner::USER, job.spec().submitter())].jobs;
   std::multimap<std::pair<uint64_t, uint64_t>, std::string, std::greater<>> by_load;
   for (const auto& [label, row] : owners) by_load.emplace(std::pair(row.Load(), row.disk), label);
-  std::vector<std::vector<std::string>> rows = {{"OWNER", "REQUESTS/S", "IN/S", "OUT/S",
-                                                 "REJECTED/S", "QUEUE-MS", "WAITING", "MEMORY",
-                                                 "CONNECTIONS", "STREAMS", "JOBS", "DISK"}};
+  std::vector<std::vector<std::string>> rows = {
+      {"OWNER", "REQUESTS/S", "IN/S", "OUT/S", "REJECTED/S", "QUEUE-MS", "WAITING", "MEMORY",
+       "CONNECTIONS", "STREAMS", "JOBS", "DISK", "WATCHES", "LEASES", "BULK"}};
   for (const auto& [load, label] : by_load) {
     if (rows.size() <= kRowsMax) rows.push_back(owners[label].Cells(label, seconds));
   }

@@ -52,9 +52,10 @@ function Owners({ owners }: Sample): ReactNode {
           "Streams",
           "Jobs",
           "Disk",
+          "Holds",
           "",
         ]}
-        numeric={[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]}
+        numeric={[1, 2, 3, 4, 5, 6, 7, 8, 9, 11]}
         rows={busiest.map(([label, owner]) => [
           label,
           rate(owner.requests),
@@ -66,6 +67,7 @@ function Owners({ owners }: Sample): ReactNode {
           count(owner.streams),
           count(owner.jobs),
           size(owner.disk),
+          [...owner.held].map(([kind, held]) => `${count(held)} ${kind}`).join(", ") || "–",
           label !== "anonymous" && <Disconnect target={label} />,
         ])}
       />

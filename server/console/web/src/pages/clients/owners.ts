@@ -8,7 +8,7 @@ const TOTALS = ["requests", "received_bytes", "sent_bytes", "rejected"] as const
 export type Owner = Record<
   (typeof TOTALS)[number] | "waiting" | "memory" | "streams" | "jobs" | "disk",
   number
->;
+> & { held: Map<string, number> };
 
 export interface Sample {
   stores: v1.ListClientsResponse.Store[];
@@ -36,6 +36,7 @@ export async function fetchSample(signal: AbortSignal, last?: Sample): Promise<S
       streams: 0,
       jobs: 0,
       disk: 0,
+      held: new Map<string, number>(),
     };
     owners.set(label, row);
     return row;
@@ -52,6 +53,8 @@ export async function fetchSample(signal: AbortSignal, last?: Sample): Promise<S
           Number(owner.usage?.[total] ?? 0) - Number(before.get(labelOf(owner))?.[total] ?? 0);
         row[total] += Math.max(0, added) / seconds;
       }
+      for (const { kind, count } of owner.holdings)
+        row.held.set(kind, (row.held.get(kind) ?? 0) + Number(count));
       row.waiting += Number(owner.waiting);
       row.memory += Number(owner.memory_bytes);
       row.disk += Number(owner.disk_bytes);
