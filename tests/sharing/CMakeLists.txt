@@ -1,2 +1,2 @@
 # Several users on one cluster.
-kvd_python_tests(delegation queue_quota quotas sharing)
+kvd_python_tests(delegation leaks queue_quota quotas sharing)

@@ -14,6 +14,7 @@ from typing import Any
 from driver import BIN, TOOLS
 from driver.systems import KvdThroughEtcdApi, Process, flags_of, until
 
+import leaks
 import rpc
 
 CROSS_JOIN = 'SELECT count(*) FROM "loud/t" a, "loud/t" b WHERE a.g + b.g > 3'
@@ -186,6 +187,17 @@ def wrong_passwords(stores: SharedCluster, stack: contextlib.ExitStack) -> None:
            lambda: next(callers).code("Access.Login", user="loud", password=os.urandom(9)))
 
 
+def leaked(stores: SharedCluster, stack: contextlib.ExitStack, kind: str) -> None:
+    """The client reaches its limit, and tries to create more."""
+    client = stack.enter_context(leaks.Client(stores, "loud"))
+    leaks.leak(client, kind)
+
+    def retry() -> None:
+        leaks.leak(client, kind, step=1)
+        time.sleep(0.01)
+    repeat(stack, 1, retry)
+
+
 def requests(workload: str, target: str, in_flight: int, **options: Any) -> Flood:
     return functools.partial(load, workload=workload, target=target, in_flight=in_flight,
                              **{"keys": 10_000, "value_bytes": 256, **options})
@@ -213,4 +225,5 @@ FLOODS: dict[str, Flood] = {
     "400 unary gets of 1 MB": requests("get", "kvd", 400, keys=20, value_bytes=10**6),
     "200 SDK puts of 1 MB": requests("put", "kvd-pipeline", 200, keys=20, value_bytes=10**6),
     "200 unary puts of 1 MB": requests("put", "kvd", 200, keys=20, value_bytes=10**6),
+    **{f"Leaked {kind}": functools.partial(leaked, kind=kind) for kind in leaks.KINDS},
 }

@@ -16,7 +16,7 @@ APIS = {"SDK": "kvd-pipeline", "Unary": "kvd", "etcd's API": "etcd"}
 
 
 @benchmark("The other user, at a time", "Get p99, ms", "Put p99, ms", "Slowest query, ms", "Errors",
-           "Elections", "Peak memory over the limit", minutes=6,
+           "Elections", "Peak memory over the limit", minutes=10,
            smoke={"seconds": 1, "only": "None|SDK gets"})
 def quiet_user(seconds: int = 10, memory_mb: int = 256, only: str = "", programs: str = "") -> Rows:
     """A light application beside another user's floods. `only` is a pattern of their names."""

@@ -8,5 +8,6 @@ BIN = pathlib.Path(os.environ.setdefault("KVD_BIN", str(SOURCE / ".build/tests/b
 TOOLS = BIN.parent / "tests/bench"
 
 sys.path += [str(SOURCE / "tests" / name)
-             for name in ("operations", "released", "etcd", "sql", "backup", "standby")]
+             for name in ("operations", "released", "etcd", "sql", "backup", "standby",
+                          "sharing")]
 sys.path.append(str(SOURCE / "client/python"))

@@ -1,0 +1,112 @@
+"""One user leaks each kind of object until it is refused, beside another user and the probes."""
+import contextlib
+import http.client
+import pathlib
+import re
+import ssl
+import unittest
+
+from leaks import KINDS, Client, leak, silent_connections
+from rpc import as_user
+from stores import Cluster, until
+
+MEMORY_MB = 256
+
+
+class Store(Cluster):
+    def endpoint(self, n):
+        return self.address(("etcd", n))
+
+    def kvd(self, n):
+        return [*super().kvd(n), "--etcd-listen", self.endpoint(n)]
+
+
+class Leaks(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.store = cls.enterClassContext(Store(1, "--memory-mb", MEMORY_MB, tls=True))
+        cls.store.issue("--users", "leaky,quiet,limited")
+        cls.store.ctl("role", "grant", "all", "read,write", "")
+        for user in ("leaky", "quiet", "limited"):
+            cls.store.ctl("user", "add", user, "--roles", "all")
+        cls.store.ctl("auth", "enable")
+        cls.admin = as_user(cls.store, "admin")
+        with Client(cls.store, "quiet") as quiet:
+            etcd = quiet.connect(etcd=True)
+            until(lambda: etcd.code("KV.Range", key=b"k") == "OK")
+
+    def page(self, path, tls=None):
+        tls = tls or ssl.create_default_context(cafile=self.store.certs / "ca.crt")
+        with contextlib.closing(http.client.HTTPSConnection(
+                "127.0.0.1", self.store.port(1) + 1, context=tls, timeout=60)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            text = response.read().decode()
+        self.assertEqual(response.status, 200, text)
+        return text
+
+    def owner(self, user="leaky"):
+        owners = self.admin.call("Monitor.ListClients").stores[0].owners
+        return next((owner for owner in owners if owner.name == user), None)
+
+    def rejected(self, user="leaky"):
+        owner = self.owner(user)
+        return owner.usage.rejected if owner else 0
+
+    def held(self):
+        owner = self.owner()
+        return {one.kind: one for one in owner.holdings} if owner else {}
+
+    def peak_mb(self):
+        status = pathlib.Path(f"/proc/{self.store.processes[1].pid}/status").read_text()
+        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) >> 10
+
+    def check_others_are_served(self, create):
+        with Client(self.store, "quiet") as quiet:
+            create(quiet, 5)
+            caller, key = quiet.connect(), quiet.key()
+            caller.call("Kv.Put", key=key, value=b"1")
+            self.assertEqual(caller.call("Kv.Get", key=key).version.value, b"1")
+        self.assertNotIn("leaky", self.page("/readyz"))
+        self.assertLess(self.peak_mb(), MEMORY_MB)
+
+    def check_reports(self, limit):
+        held = self.held()[limit]
+        self.assertGreater(held.count, 0.9 * held.limit)
+        self.assertRegex(self.page("/metrics", Client(self.store, "admin").tls),
+                         rf'kvd_client_held{{kind="{limit}",owner="user:leaky"}} [1-9]')
+        troubles = self.admin.call("Cluster.ListTroubles").troubles
+        self.assertRegex("\n".join(one.what for one in troubles), rf"user:leaky has \d+ {limit} ")
+
+    def test_each_leak_is_refused_and_hurts_only_its_owner(self):
+        for kind, (limit, create, _) in KINDS.items():
+            rejected = self.rejected()
+            with self.subTest(kind), Client(self.store, "leaky") as leaky:
+                self.assertRegex(leak(leaky, kind), f"user:leaky has reached its limit on {limit},")
+                self.assertGreater(self.rejected(), rejected)
+                self.check_reports(limit)
+                self.check_others_are_served(create)
+            until(lambda: set(self.held()) <= {"leases", "etcd-leases"})
+
+    def test_connections_without_calls_do_not_lock_out_their_host(self):
+        with Client(self.store, "leaky") as leaky:
+            silent_connections(leaky, 900)
+            self.check_others_are_served(KINDS["HTTP connections"][1])
+
+    def test_each_refusal_by_a_rate_limit_is_counted(self):
+        self.store.ctl("user", "set", "limited", "--requests-per-second", 1)
+        with Client(self.store, "limited") as client:
+            kv, etcd = client.connect(), client.connect(etcd=True)
+            calls = [lambda: kv.code("Kv.Get", key=b"k"), lambda: etcd.code("KV.Range", key=b"k"),
+                     lambda: kv.code("Kv.Pipeline", items=[{"get": {"key": b"k"}}]),
+                     lambda: kv.code("Kv.Scan", range={"start": b"k"}),
+                     lambda: client.post("Kv/Get", {"key": "aw=="}).getresponse().status]
+            refused = sum(call() in ("RESOURCE_EXHAUSTED", 429) for call in calls * 10)
+        self.assertGreater(refused, 0)
+        self.assertEqual(self.rejected("limited"), refused)
+
+    def test_the_longest_deadline_binds_a_job_that_names_none(self):
+        self.store.ctl("job", "setting", "set", "job-deadline-max-s", 1)
+        series = "generate_series(1, 100000)"
+        self.assertIn("(job-deadline-max-s)", self.store.ctl(
+            "sql", f"SELECT count(*) FROM {series} a, {series} b WHERE a + b = 7", code=None))
