@@ -1,7 +1,7 @@
 kvd_test_program(etcd_tests)
 # etcd's API under its real clients, and beside real etcd: docs/internals/testing/testing-etcd.md.
 foreach(TEST auth backup current_clients differential etcdctl go_client history import_history keyspaces own_api
-    permissions python_client revisions robustness shutdown)
+    permissions python_client revisions robustness shutdown tokens)
   # With -v, unittest names the cases that it skips. The other three have options of their own.
   set(VERBOSE -v)
   if("${TEST}" MATCHES "^(differential|go_client|robustness)$")

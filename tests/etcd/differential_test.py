@@ -3,12 +3,14 @@
   differential_test.py [--requests N] [--seeds N] [--first SEED] [--parallel N]
 
 Each seed has new servers. Its --requests are divided among --keyspaces, which run at the same time.
+A twentieth as many then go to the JSON gateways of servers with authentication.
 """
 import argparse
 import concurrent.futures
 import tempfile
 
 import cluster
+import gateway_differential
 import go_programs
 
 
@@ -21,10 +23,16 @@ def run_seed(program, seed, options):
                                "-seed", seed + (number << 32), "-differences", options.differences,
                                "-key-bytes", 4090 - len(f"k{number}:" if number else ""),
                                "-requests", options.requests // len(keyspaces))
-    tested = cluster.Members(1, program=options.etcd) if cluster.ON_ETCD else cluster.Stores(3)
-    with tested, concurrent.futures.ThreadPoolExecutor(options.keyspaces) as pool:
+
+    def under_test(**more):
+        return (cluster.Members(1, program=options.etcd, **more) if cluster.ON_ETCD else
+                cluster.Stores(3, **more))
+    with under_test() as tested, concurrent.futures.ThreadPoolExecutor(options.keyspaces) as pool:
         keyspaces = cluster.keyspaces_of(tested, options.keyspaces)
         list(pool.map(compare, range(len(keyspaces)), keyspaces))
+    with cluster.Members(1, program=options.etcd, tls=True) as reference, \
+            under_test(tls=True) as tested:
+        gateway_differential.compare(reference, tested, seed, max(options.requests // 20, 400))
 
 
 def main():

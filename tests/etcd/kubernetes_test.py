@@ -5,9 +5,11 @@ No kubelet runs, so pods are created and never started.
 import contextlib
 import json
 import pathlib
+import signal
 import ssl
 import subprocess
 import tempfile
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -22,7 +24,7 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 
 
 def urls(server):
-    return [f"http://{server.endpoint(n)}" for n in server.nodes()]
+    return [f"http{'s' * server.tls}://{server.endpoint(n)}" for n in server.nodes()]
 
 
 class Kubernetes(contextlib.ExitStack):
@@ -46,7 +48,7 @@ class Kubernetes(contextlib.ExitStack):
             return self.stores.spawn(program, *flags, env=cluster.ENVIRONMENT, stdout=log,
                                      stderr=subprocess.STDOUT)
 
-    def start_server(self):
+    def start_server(self, *flags):
         self.server = self.spawn(
             "kube-apiserver", "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
             "--endpoint-reconciler-type=none", "--secure-port", self.port,
@@ -55,7 +57,7 @@ class Kubernetes(contextlib.ExitStack):
             "--service-account-key-file", self.key, "--service-account-signing-key-file", self.key,
             "--service-cluster-ip-range=10.0.0.0/24", "--event-ttl=5s",
             "--etcd-compaction-interval=5s", "--etcd-servers",
-            ",".join(urls(self.stores)), *self.overrides)
+            ",".join(urls(self.stores)), *self.overrides, *flags)
         until(lambda: self.status("GET", "/readyz") == 200, SECONDS)
 
     def start_controllers(self):
@@ -207,6 +209,37 @@ class KubernetesTest(unittest.TestCase):
         self.stores.await_health()
         self.api.call("DELETE", f"{deployments}/web")
         await_pods(0)
+
+
+@unittest.skipIf(cluster.ON_ETCD, "it uses kvd's users")
+class Authenticated(unittest.TestCase):
+    def test_a_watch_misses_nothing_while_each_store_is_frozen(self):
+        """The API server has no option for a password, so a certificate names its user."""
+        stores = self.enterContext(cluster.Stores(3, tls=True))
+        stores.issue("--users", "kubernetes")
+        stores.ctl("role", "grant", "kubernetes", "read,write", ".etcd:")
+        stores.ctl("user", "add", "kubernetes", "--roles", "kubernetes")
+        stores.ctl("setting", "set", "token-lifetime-s", 5)
+        stores.ctl("auth", "enable")
+        api, own = self.enterContext(Kubernetes(stores)), stores.certs / "user-kubernetes"
+        api.start_server("--etcd-cafile", own / "ca.crt", "--etcd-certfile", own / "tls.crt",
+                         "--etcd-keyfile", own / "tls.key")
+        version = api.call("GET", MAPS)["metadata"]["resourceVersion"]
+        watch = self.enterContext(api.open("GET", f"{MAPS}?watch=1&resourceVersion={version}"))
+        names = []
+        for n, process in stores.processes.items():
+            process.send_signal(signal.SIGSTOP)
+            for _ in range(10):
+                names.append(f"map-{len(names):02}")
+                body = {"metadata": {"name": names[-1]}}
+                until(lambda: api.status("POST", MAPS, body) in (201, 409), SECONDS)
+                time.sleep(1)
+            process.send_signal(signal.SIGCONT)
+            stores.ctl("store", "can-stop", n % 3 + 1, "--wait")
+        self.assertEqual([json.loads(watch.readline())["object"]["metadata"]["name"]
+                          for _ in names], names)
+        self.assertEqual(api.names(MAPS), names)
+        self.assertNotIn("permission denied", (api.home / "kube-apiserver.log").read_text())
 
 
 if __name__ == "__main__":

@@ -12,8 +12,10 @@ KEYS = ["e/k0", "e/k1", "f/k0"]
 
 def pick_lease(world, number, user):
     own = [name for name, lease in world.data.leases.items() if lease.etcd and lease.owner == user]
-    if own:
-        return world.pick(own, number)
+    return world.pick(own, number) if own else grant_lease(world, user)
+
+
+def grant_lease(world, user):
     name = world.name("etcd_lease")
     grant = world.words(user, "etcd", world.store, "lease", "grant", 3600)
     world.data.leases[name] = Lease(int(world.shell.assign(name, f"{grant} | cut -d' ' -f2"), 16),
@@ -54,15 +56,26 @@ def etcd_transaction(world, key, other):
 @step("Lease.LeaseRevoke, Lease.LeaseKeepAlive, Lease.LeaseTimeToLive, Lease.LeaseLeases",
       number=ANY, owner=USERS, user=USERS)
 def etcd_revoke(world, number, owner, user):
-    """As in etcd, the permissions on a lease's keys decide."""
+    """As in etcd, the permissions on a lease's keys decide. Its owner may also renew it, unless
+    an import or a namesake has taken its place."""
     name = pick_lease(world, number, owner)
     allowed = may_write_lease(world, user, name)
     world.etcd("lease", "list")
     kept = world.etcd("lease", "keep-alive", "--once", world.variable(name), user=user, codes=None)
-    require((kept.code == 0) == allowed, "permission to keep a lease alive", kept.err[-300:])
+    require((kept.code == 0) == allowed or (user == owner and not allowed),
+            "permission to keep a lease alive", kept.err[-300:])
     world.etcd("lease", "revoke", world.variable(name), user=user, codes=[int(not allowed)])
     if allowed:
         world.data.end_lease(name)
+
+
+@step("Lease.LeaseKeepAlive", 0.5, user=USERS, key=KEYS)
+def etcd_renew_own_lease(world, user, key):
+    """The owner keeps its lease alive, even with a key that it may not write."""
+    name = grant_lease(world, user)
+    world.etcd("put", Raw(f'--lease="${name}"'), key, "attached")
+    world.data.keys[ETCD + key] = Entry("attached", lease=name)
+    world.etcd("lease", "keep-alive", "--once", world.variable(name), user=user)
 
 
 @step("KV.Range, KV.Compact, Watch.Watch", key=KEYS)
