@@ -14,7 +14,7 @@
 #   arm64                  as test, and a cross compiler and an emulator
 #   sanitizers             as test, and clang's sanitizers and coverage tools
 #
-# Servers among them (prometheus, etcd, redis, postgresql, patroni) are wanted as programs: none is started as a service.
+# Servers among them (prometheus, etcd, redis, postgresql, patroni, nginx) are wanted as programs: none is started as a service.
 set -euo pipefail
 build=(g++ clang-19 cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
@@ -29,7 +29,7 @@ tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3
   xz-utils zstd iproute2 nftables iptables strace elfutils google-perftools e2fsprogs mount util-linux openssl jq
   etcd-server etcd-client golang-go golang-google-grpc-dev golang-google-protobuf-dev golang-etcd-server-dev python3-etcd3
   python3-pytest python3-build python3-setuptools python3-wheel python3-venv python3-pandas python3-gevent
-  chromium-headless-shell chromium-driver python3-selenium postgresql python3-psycopg2)
+  chromium-headless-shell chromium-driver python3-selenium postgresql python3-psycopg2 nginx)
 lint=(git clang-format clang-tidy-22 shellcheck flake8 mypy python3-pytest golang-go protobuf-compiler libprotobuf-dev python3-protobuf)
 bench=(redis-server redis-tools golang-mongodb-mongo-driver-dev linux-perf)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
