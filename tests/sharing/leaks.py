@@ -196,14 +196,21 @@ KINDS: dict[str, tuple[str, Create, int]] = {
 }
 
 
-def leak(client: Client, kind: str, step: int = 0) -> str:
-    """Creates objects until one is refused, and returns the message."""
-    create, step = KINDS[kind][1], step or KINDS[kind][2]
+def refusal(client: Client, kind: str, count: int) -> str:
+    """Creates that many objects. Returns the message of a refusal, or an empty string."""
     try:
-        for _ in range(100):
-            create(client, step)
+        KINDS[kind][1](client, count)
     except RefusedError as error:
         return str(error)
     except grpc.RpcError as error:
         return str(error.details())
+    return ""
+
+
+def leak(client: Client, kind: str) -> str:
+    """Creates objects until one is refused, and returns the message."""
+    step = KINDS[kind][2]
+    for _ in range(100):
+        if message := refusal(client, kind, step):
+            return message
     raise AssertionError(f"{100 * step} {kind} were accepted")

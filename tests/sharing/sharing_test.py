@@ -172,7 +172,8 @@ class Sharing(unittest.TestCase):
         web = self.https("cut", "POST", "/api/v1/Kv/Watch",
                          '{"range": {"start": "YS93", "end": "YS94"}}')
         self.assertEqual(len(re.findall(r"user:cut .* Watch=1", self.ctl("client", "list"))), 3)
-        self.assertRegex(self.ctl("top", "--times", 1), r"user:cut .* 3 +3 +0 +[\d.]+ \w+ +3 +0 +0\n")
+        self.assertRegex(self.ctl("top", "--times", 1),
+                         r"user:cut .* 3 +3 +0 +[\d.]+ \w+ +3 +0 +0\n")
         self.assertIn(b'kvd_client_streams{owner="user:cut"} 3',
                       self.https("admin", "GET", "/metrics").read())
         self.assertIn("user:NAME", self.ctl("client", "disconnect", "cut", code=1))

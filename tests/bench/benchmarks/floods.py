@@ -193,7 +193,7 @@ def leaked(stores: SharedCluster, stack: contextlib.ExitStack, kind: str) -> Non
     leaks.leak(client, kind)
 
     def retry() -> None:
-        leaks.leak(client, kind, step=1)
+        leaks.refusal(client, kind, 1)
         time.sleep(0.01)
     repeat(stack, 1, retry)
 
