@@ -15,7 +15,7 @@ import time
 import ports
 from stores import Cluster, until
 
-CLUSTER_VERSION = 24  # of this build
+CLUSTER_VERSION = 25  # of this build
 # Where the stores were, which is noted in their directories.
 PORTS = [27310, 27320, 27330]
 # The stores' clock starts a day after the data was written, before any key or job has expired.
