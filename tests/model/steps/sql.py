@@ -41,8 +41,9 @@ def query_table(world, table):
         require(world.json("table", "show", table)[0] in listed, "a table is not listed", table)
         expected = [[shop, sum(row.qty * row.price for row in rows if row.shop == shop)]
                     for shop in sorted({row.shop for row in rows})]
-        require_equal(query(world, "SELECT shop, sum(qty::bigint * price::bigint)"
-                            f' FROM "{table}" GROUP BY shop ORDER BY shop'), expected, "a query")
+        # The columns of a job's merged output have no types.
+        require_equal(query(world, "SELECT shop::text, sum(qty::bigint * price::bigint)"
+                            f' FROM "{table}" GROUP BY 1 ORDER BY 1'), expected, "a query")
 
 
 @step("table set-type, table infer", table=IMPORTED, reset=FLAG)
