@@ -20,6 +20,11 @@ class Store(Cluster):
     def kvd(self, n):
         return [*super().kvd(n), "--etcd-listen", self.endpoint(n)]
 
+    def settle(self):
+        until(lambda: any(one["name"] == "etcd-group" and int(one.get("value", 0))
+                          for one in self.json("setting", "list")[0]["settings"]))
+        super().settle()
+
 
 class Leaks(unittest.TestCase):
     @classmethod
