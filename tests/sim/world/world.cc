@@ -288,7 +288,9 @@ WorldReport World::Run(ExtraWork* extra) {
   if (extra != nullptr) extra->Finish();
   // A move copies the whole history that a schedule has pinned, one chunk at a time.
   const size_t chunk_bytes = store_options_.node.importer.chunk_bytes;
-  Settle(std::chrono::seconds(120 * std::max<size_t>(1, 100 / chunk_bytes)));
+  // Watches still advance the clocks. At the rate of the heartbeats, a follower learns of each such
+  // entry's commit only with the next one.
+  Settle(std::chrono::seconds(120 * std::max<size_t>(1, 100 / chunk_bytes)), /*lag=*/1);
   CheckTransfers();
   CheckLists();
   CheckEndingKeys();

@@ -153,8 +153,9 @@ class World {
   void StopClients();
   void Heal();
   // Nothing is open and the controller wants nothing, groups have leaders and their replicas agree.
-  bool Settled();
-  void Settle(Duration limit = std::chrono::seconds(120));
+  // A follower may be `lag` entries behind its leader.
+  bool Settled(uint64_t lag = 0);
+  void Settle(Duration limit = std::chrono::seconds(120), uint64_t lag = 0);
   // The replicas of each group hash their state at one index, by a replicated command, and get the
   // same. What has decayed unnoticed is found at the latest now, and rebuilt. Requires: Settled.
   void VerifyReplicas();

@@ -32,7 +32,7 @@ bool HasBlocks(const storage::MemoryEngine& engine, GroupId group) {
 
 }  // namespace
 
-bool World::Settled() {
+bool World::Settled(uint64_t lag) {
   const shardctrler::State* known = state();
   if (known == nullptr || known->open_operations() > 0) return false;
   if (outputs_ && !outputs_->idle()) return false;
@@ -54,7 +54,7 @@ bool World::Settled() {
     for (const shardctrler::Replica& r : group.replicas) {
       NodeStore& store = *stores_.at(r.store);
       if (!store.running() || store.node().groups().ReplicaOf(id) != r.id) return false;
-      if (store.process().host->core(id).applied_index() < applied) return false;
+      if (store.process().host->core(id).applied_index() + lag < applied) return false;
       if (HasRowLayers(*store.node().groups().Find(id)->group)) return false;
     }
   }
@@ -75,8 +75,8 @@ bool World::Settled() {
   return options_.by_hand || shardctrler::Schedule(*known, view).empty();
 }
 
-void World::Settle(Duration limit) {
-  bool settled = Await([this] { return Settled(); }, limit);
+void World::Settle(Duration limit, uint64_t lag) {
+  bool settled = Await([this, lag] { return Settled(lag); }, limit);
   KVD_CHECK_MSG(settled, Describe());
 }
 
