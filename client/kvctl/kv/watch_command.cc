@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/common/time_option.h"
@@ -22,6 +23,35 @@ constexpr std::chrono::seconds kPositionInterval(2);
 // The checkpoint of a feed whose snapshot is incomplete. It is not a valid resume token.
 constexpr char kResyncing[] = "resync";
 
+// A watch repeats its attempts without reporting them. A scan meets the same limits, and has an
+// error.
+absl::Status FindObstacle(Context& context, const WatchOptions& watch) {
+  ScanOptions options;
+  options.start = watch.start;
+  options.end = watch.end;
+  options.limit = 1;
+  options.keys_only = true;
+  auto scanner = OrFail(context.client())->Scan(options);
+  scanner->Next();
+  return scanner->status();
+}
+
+// Warns once of each period in which a watch makes no progress.
+class StallWarning {
+ public:
+  void Note(Context& context, const WatchOptions& watch, uint64_t resolved) {
+    constexpr int kPollsMax = 5;
+    polls_ = std::exchange(resolved_, resolved) == resolved ? polls_ + 1 : 0;
+    if (polls_ != kPollsMax) return;
+    if (const absl::Status obstacle = FindObstacle(context, watch); !obstacle.ok())
+      std::cerr << "kvctl: the watch is waiting: " << obstacle.message() << "\n";
+  }
+
+ private:
+  uint64_t resolved_ = 0;
+  int polls_ = 0;
+};
+
 // Starts a watch and returns its first response. Only that one has a timeout.
 absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options,
                                    std::unique_ptr<Watcher>* watcher) {
@@ -35,6 +65,9 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
   if (!first.ok() || !options.resume.empty() || !first->changes.empty() ||
       first->resolved > options.after || std::chrono::steady_clock::now() < end)
     return first;
+  if (absl::Status obstacle = FindObstacle(context, options);
+      absl::StrContains(obstacle.message(), "has reached its limit"))
+    return obstacle;
   return absl::DeadlineExceededError(absl::StrCat("no store responded within ", context.timeout_ms,
                                                   " ms at ", absl::StrJoin(context.addresses, ", "),
                                                   ": is one running there?"));
@@ -87,6 +120,7 @@ void RunWatch(Context& context, const WatchArgs& args) {
   if (args.only == "deletes") options.only = WatchOptions::Only::kDeletes;
   std::unique_ptr<Watcher> watcher;
   uint64_t shown = 0, resolved = 0;
+  StallWarning stall;
   for (Changes next = OrFail(StartWatchAfter(context, options, args.after, &watcher));;
        next = OrFail(watcher->Next(kPositionInterval))) {
     for (const Change& change : next.changes) {
@@ -103,6 +137,7 @@ void RunWatch(Context& context, const WatchArgs& args) {
                                    : absl::StrCat("resolved\t", resolved, "\n"));
     }
     std::cout.flush();
+    if (next.changes.empty()) stall.Note(context, options, next.resolved);
   }
 }
 

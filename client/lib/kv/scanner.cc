@@ -164,12 +164,15 @@ class StreamScanner : public LeaseAwareScanner {
 
   void Retry(const absl::Status& status) {
     constexpr Backoff kScanBackoff{milliseconds(20), milliseconds(500)};
+    // The last attempt may have had no time, and would hide the cause.
+    if (failures_ == 0 || !absl::IsDeadlineExceeded(status))
+      last_error_ = absl::StrCat(address_, ": ", status.message());
     if (!IsResumable(status) && !FollowsFailover(status)) {
       Fail(status);
     } else if (std::chrono::steady_clock::now() >= page_end_) {
       Fail(absl::DeadlineExceededError(
           absl::StrCat("no store returned the scan's next page within ", page_time_.count(),
-                       " ms; last: ", address_, ": ", status.message())));
+                       " ms; last: ", last_error_)));
     } else {
       std::this_thread::sleep_for(kScanBackoff.Delay(failures_++));
     }
@@ -184,6 +187,7 @@ class StreamScanner : public LeaseAwareScanner {
   v1::ScanResponse page_;
   int position_ = 0;
   uint32_t failures_ = 0;  // since the last page
+  std::string last_error_;
   uint64_t rows_ = 0;
   uint64_t forced_moves_ = 0;  // of the client, when the last stream was opened
   bool finished_ = false;

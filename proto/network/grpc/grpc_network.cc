@@ -178,7 +178,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     writing_ = true;
     stream_->Write(request_, Tag([this](bool ok) {
                      writing_ = false;
-                     if (!ok) return Close();
+                     // The read fails too, and then the store's status is known.
+                     if (!ok) return reading_ ? void() : Close();
                      if (!waiting_.empty()) Write();
                    }));
   }
@@ -186,7 +187,8 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   void Read() {
     stream_->Read(&response_, Tag([this](bool ok) {
       reading_ = false;
-      if (!ok) return Close();
+      if (!ok) return Close(/*has_ended=*/true);
+      responded_ = true;
       MonotonicTime now = loop_->Now();
       download_ =
           response_.announced_bytes() == 0 ? nullptr : probe_->Begin(response_.announced_bytes());
@@ -217,11 +219,11 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     reading_ = true;
   }
 
-  void Close() {
+  void Close(bool has_ended = false) {
     if (closed_) return;
     closed_ = true;
     download_ = nullptr;
-    context_.TryCancel();
+    if (!has_ended) context_.TryCancel();
     stream_->Finish(&status_, Tag([this](bool) { FailAll(); }));
   }
 
@@ -231,8 +233,11 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
     const std::string why(error.message().empty() ? "the connection was closed" : error.message());
     const absl::Status unsent =
         absl::IsUnavailable(error) ? WithMessage(error, why) : absl::UnavailableError(why);
+    // A store that refuses the stream has read none of its requests.
+    const bool refused =
+        absl::IsResourceExhausted(error) && !status_.error_details().empty() && !responded_;
     for (const auto& [id, call] : std::exchange(pending_, {}))
-      call.done(call.sent ? OutcomeUnknownError(why) : unsent);
+      call.done(call.sent && !refused ? OutcomeUnknownError(why) : unsent);
   }
 
   CqLoop* const loop_;
@@ -247,6 +252,7 @@ class GrpcNetwork::Stream : public std::enable_shared_from_this<Stream> {
   bool writing_ = false;
   bool write_posted_ = false;
   bool reading_ = false;
+  bool responded_ = false;
   bool closed_ = false;
   // The store does not accept the token that the stream began with. A new stream has a new one.
   bool rejected_ = false;
