@@ -58,6 +58,17 @@ class LeaseOwners(unittest.TestCase):
         self.expect("ann", self.grant("admin"), DENIED)
         self.ctl("lease", "list", user="bob", code=8)
 
+    def test_all_leases_of_a_user_can_be_revoked(self):
+        def owners():
+            return [one.get("owner") for one in self.cluster.json("lease", "list")]
+        for user in ("bob", "bob", "ann"):
+            self.grant(user)
+        count = owners().count("bob")
+        self.assertGreaterEqual(count, 2)
+        self.assertIn(str(count), self.ctl("lease", "revoke", "--owner", "bob", "--dry-run"))
+        self.assertEqual(self.ctl("lease", "revoke", "--owner", "bob"), f"OK {count} revoked\n")
+        self.assertEqual({"ann", "bob"} & set(owners()), {"ann"})
+
     def test_a_waiting_worker_gets_no_item_after_its_permission_is_revoked(self):
         self.ctl("role", "grant", "bob", "read,write", "lent/")
         bob, admin = as_user(self.cluster, "bob"), as_user(self.cluster, "admin")

@@ -1,21 +1,25 @@
 // lease grant, lease keep, lease revoke, lease list, lease show.
+#include <map>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "client/kvctl/common/dry_run.h"
 #include "client/kvctl/kv/kv_commands.h"
 #include "client/kvctl/text/format.h"
+#include "client/lib/connection/any_store.h"
 #include "client/tools/backup/orphaned_keys.h"
+#include "kvd/v1/kv.grpc.pb.h"
 
 namespace kvd::kvctl {
 namespace {
 
 using std::chrono::milliseconds;
 
-std::string JsonOf(const LeaseInfo& lease, bool keys) {
+std::string JsonOf(const LeaseInfo& lease, bool keys, const std::string& owner = "") {
   std::string out =
       absl::StrCat("{", JsonNumber("id", lease.id), ", \"ttl_ms\": ", lease.ttl.count(),
                    ", \"left_ms\": ", lease.left.count());
+  if (!owner.empty()) absl::StrAppend(&out, ", ", JsonBytes("owner", owner));
   if (keys) absl::StrAppend(&out, ", \"keys\": [");
   for (size_t i = 0; i < lease.keys.size(); ++i)
     absl::StrAppend(&out, i == 0 ? "" : ", ", "{", JsonBytes("key", lease.keys[i]), "}");
@@ -29,6 +33,28 @@ LeaseInfo Find(const Context& context, Client* client, uint64_t id) {
                       absl::StrCat("lease ", id, " has expired, was revoked, or never existed")),
                   context.json() ? 0 : kNothing};
   return lease;
+}
+
+// The client library does not show the owners.
+v1::LeaseResponse ListWithOwners(const Context& context) {
+  return OrFail(client::AnyStore(context.answering(), context.timeout(), context.security())
+                    .Call(&v1::Kv::Stub::Lease, v1::LeaseRequest()));
+}
+
+void RevokeAllOf(Context& context, const std::string& owner, bool dry_run) {
+  if (owner.empty()) throw Failure{absl::InvalidArgumentError("--owner needs the name of a user")};
+  Client* client = OrFail(context.client());
+  const v1::LeaseResponse listed = ListWithOwners(context);
+  uint64_t count = 0;
+  for (const v1::LeaseResponse::Lease& lease : listed.leases()) {
+    if (lease.owner() != owner) continue;
+    ++count;
+    const absl::Status revoked = dry_run ? absl::OkStatus() : client->Revoke(lease.lease_id());
+    if (!absl::IsNotFound(revoked)) OrFail(revoked);
+  }
+  if (dry_run) return ShowDryRun(context, {{"revoked", count}});
+  std::cout << (context.json() ? absl::StrCat("{\"revoked\": ", count, "}\n")
+                               : absl::StrCat("OK ", count, " revoked\n"));
 }
 
 void AddGrant(CLI::App* group, Context& context) {
@@ -68,10 +94,16 @@ void AddKeep(CLI::App* group, Context& context) {
 void AddRevoke(CLI::App* group, Context& context) {
   auto id = std::make_shared<uint64_t>();
   CLI::App* command = group->add_subcommand("revoke", "Revoke a lease, and delete its keys");
-  command->add_option("id", *id, "Lease id")->required();
+  auto* one = command->add_option("id", *id, "Lease id");
+  auto* owner = command->add_option("--owner")
+                    ->description("Revoke all leases of this user, also of a removed one")
+                    ->type_name("TEXT")
+                    ->excludes(one);
   auto* dry_run =
       command->add_flag("--dry-run")->description("Count the keys, up to 1,000; change nothing");
-  command->callback([&context, id, dry_run] {
+  command->callback([&context, id, one, owner, dry_run] {
+    if (*owner) return RevokeAllOf(context, owner->as<std::string>(), dry_run->count() != 0);
+    if (!*one) throw Failure{absl::InvalidArgumentError("name a lease id, or --owner")};
     if (*dry_run) {
       if (*id == 0) throw Failure{absl::InvalidArgumentError("0 is not a valid lease id")};
       std::vector<LeaseInfo> shown = OrFail(OrFail(context.client())->Leases(*id));
@@ -87,11 +119,17 @@ void AddList(CLI::App* group, Context& context) {
   CLI::App* command = group->add_subcommand("list", "Show all leases");
   command->callback([&context] {
     std::vector<LeaseInfo> leases = OrFail(OrFail(context.client())->Leases());
-    std::vector<std::vector<std::string>> rows = {{"LEASE", "TTL MS", "LEFT MS"}};
+    std::map<uint64_t, std::string> owners;
+    if (!leases.empty()) {
+      const v1::LeaseResponse listed = ListWithOwners(context);
+      for (const auto& lease : listed.leases()) owners[lease.lease_id()] = lease.owner();
+    }
+    std::vector<std::vector<std::string>> rows = {{"LEASE", "TTL MS", "LEFT MS", "OWNER"}};
     for (const LeaseInfo& lease : leases) {
-      if (context.json()) std::cout << JsonOf(lease, /*keys=*/false) << "\n";
+      const std::string& owner = owners[lease.id];
+      if (context.json()) std::cout << JsonOf(lease, /*keys=*/false, owner) << "\n";
       rows.push_back({std::to_string(lease.id), std::to_string(lease.ttl.count()),
-                      std::to_string(lease.left.count())});
+                      std::to_string(lease.left.count()), owner.empty() ? "-" : Escape(owner)});
     }
     if (!context.json()) std::cout << Table(rows);
   });
