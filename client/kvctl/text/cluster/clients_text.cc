@@ -31,7 +31,7 @@ std::string MissingStoresText(const v1::ListClientsResponse& clients) {
 }
 
 struct OwnerRow {
-  void Add(const v1::ClientOwner& owner, const v1::ClientUsage& before) {
+  void Add(const v1::ClientOwner& owner, const v1::ClientUsage& before, bool counts_holdings) {
     // The totals of a store that has restarted are lower than before.
     auto since = [](uint64_t then, uint64_t now) { return now >= then ? now - then : now; };
     const v1::ClientUsage& usage = owner.usage();
@@ -43,16 +43,19 @@ struct OwnerRow {
     waiting += owner.waiting();
     memory += owner.memory_bytes();
     disk += owner.disk_bytes();
-    uint64_t open = 0;
+    uint64_t open = 0, held_streams = 0, listed_streams = 0;
     for (const v1::ClientOwner::Holding& holding : owner.holdings()) {
       const std::string& kind = holding.kind();
       if (kind == "connections") open = holding.count();
+      if (kind == "streams" || kind == "request-streams") held_streams += holding.count();
       if (kind == "watches") watches += holding.count();
       if (kind.ends_with("leases")) leases += holding.count();
       if (kind == "bulk-changes") changes += holding.count();
     }
-    connections += owner.holdings().empty() ? owner.connection_count() : open;
-    for (const auto& method : usage.streams()) streams += method.second;
+    connections += counts_holdings ? open : owner.connection_count();
+    for (const auto& method : usage.streams()) listed_streams += method.second;
+    // A pipeline is listed only from its first request on.
+    streams += std::max(held_streams, listed_streams);
   }
 
   std::vector<std::string> Cells(const std::string& label, double seconds) const {
@@ -100,9 +103,13 @@ std::string OwnersText(const v1::ListClientsResponse& before, const v1::ListClie
   std::map<std::string, OwnerRow> owners;
   for (const auto& store : now.stores()) {
     auto known = earlier.find(store.store_id());
+    // A store of an earlier release lists only the connections that had a recent call.
+    const bool counts_holdings = std::ranges::any_of(
+        store.owners(), [](const v1::ClientOwner& owner) { return !owner.holdings().empty(); });
     for (const v1::ClientOwner& owner : store.owners()) {
       std::string label = OwnerLabel(owner.kind(), owner.name());
-      owners[label].Add(owner, known != earlier.end() ? known->second[label] : owner.usage());
+      owners[label].Add(owner, known != earlier.end() ? known->second[label] : owner.usage(),
+                        counts_holdings);
     }
   }
   for (const v1::JobStatus& job : jobs.jobs())
