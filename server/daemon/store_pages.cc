@@ -25,7 +25,8 @@ constexpr auto kCollectMax = std::chrono::seconds(2);
 std::string WithoutNames(const std::string& metrics) {
   std::string kept;
   for (absl::string_view line : absl::StrSplit(metrics, '\n', absl::SkipEmpty())) {
-    if (!absl::StrContains(line, "owner=\"user:") && !absl::StrContains(line, "prefix=\""))
+    if (!absl::StrContains(line, "owner=\"user:") && !absl::StrContains(line, "prefix=\"") &&
+        !absl::StrContains(line, "queue=\""))
       absl::StrAppend(&kept, line, "\n");
   }
   return kept;

@@ -6,7 +6,7 @@ import grpc
 
 import rpc
 from cluster import Stores
-from stores import until
+from stores import run, until
 
 os.environ["KVD_SMALL_BUDGETS"] = "1"  # a list of leases has several pages
 READ, READWRITE = 0, 2
@@ -72,6 +72,19 @@ class Permissions(unittest.TestCase):
         rpc.as_user(self.cluster, "admin").call(
             "Access.ChangeAccess", set_user={"name": "dave", "add_roles": ["root"]})
         self.assertEqual(self.root.call("Auth.UserGet", name="dave").roles, ["admin"])
+
+    def test_metrics_without_credentials_have_no_key_and_no_user(self):
+        def metrics(*own):
+            return run("curl", "-s", "--noproxy", "*", "--cacert", self.cluster.certs / "ca.crt",
+                       *own, f"https://{self.cluster.endpoint()}/metrics")
+        self.cluster.ctl("queue", "push", "secret/queue", "item")
+        self.cluster.ctl("quota", "set", "secret/quota/", "1GiB")
+        admin = self.cluster.certs / "user-admin"
+        names = ["secret/queue", "secret/quota/", "user:ann"]
+        until(lambda: all(name in metrics("--cert", admin / "tls.crt", "--key", admin / "tls.key")
+                          for name in names))
+        self.assertIn("kvd_requests_total", metrics())
+        self.assertNotRegex(metrics(), "secret|user:")
 
     def test_an_unknown_type_of_permission_is_refused(self):
         self.assertEqual(self.root.code("Auth.RoleGrantPermission", name="reads", perm={
