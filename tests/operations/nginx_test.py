@@ -84,5 +84,8 @@ class Nginx(unittest.TestCase):
         watch.close()
         self.assertEqual(self.request("PUT", path, value).status, 204)
         self.assertEqual(self.request("GET", path).read(), value)
+        long = "/kv/" + "%C3%A9" * 2000
+        created = self.request("POST", long + "/", b"1").headers["Location"]
+        self.assertEqual(self.request("GET", created).read(), b"1")
         self.headers = {}
         self.assertEqual(self.request("GET", path).status, 401)
