@@ -20,8 +20,6 @@ const (
 	streamsPerConnection = 500 // a store allows 1,024
 	idleTimeout          = 30 * time.Second
 	responseBytesMax     = 34 << 20
-	// A fixed HTTP/2 window disables the ping with which gRPC measures the link after each read.
-	streamWindowBytes = 4 << 20
 )
 
 // A target is a store, and the login token of calls to it.
@@ -130,9 +128,10 @@ func (p *connections) dial(to target) (*grpc.ClientConn, error) {
 	dialer := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 		return p.link(to.address).dial(ctx, to.address, to.secondary)
 	})
+	// No window size is set. From grpc/grpc-go#9078 on, such an option leaves the estimation of the
+	// window on, whose first estimate then shrinks the window and breaks large responses.
 	return grpc.Dial("passthrough:///"+to.address, security, dialer, grpc.WithDisableRetry(),
-		grpc.WithUserAgent("kvd-go"), grpc.WithInitialWindowSize(streamWindowBytes),
-		grpc.WithInitialConnWindowSize(4*streamWindowBytes),
+		grpc.WithUserAgent("kvd-go"),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
 			Time: 10 * time.Second, Timeout: 10 * time.Second}))
 }
