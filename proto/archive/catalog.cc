@@ -226,6 +226,26 @@ absl::StatusOr<std::vector<Link>> ChainTo(const std::vector<Link>& links, uint64
   return chain;
 }
 
+absl::StatusOr<std::vector<Link>> ChainOfOneCluster(const std::vector<Link>& links, uint64_t at) {
+  absl::StatusOr<std::vector<Link>> chosen = ChainTo(links, at);
+  if (!chosen.ok()) return chosen;
+  const Link& last = chosen->back();
+  std::vector<std::vector<Link>> chains = SplitIntoChains(links);
+  for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
+    Link& other = chain->back();
+    if (other.path == last.path || at == last.timestamp || (at != 0 && !Covers(*chain, at)))
+      continue;
+    if (absl::Status loaded = LoadLink(&other); !loaded.ok()) return loaded;
+    if (!other.damage.ok() || other.manifest.cluster_id() == last.manifest.cluster_id()) continue;
+    if (at == other.timestamp) return ChainTo(*chain, at);
+    return absl::FailedPreconditionError(
+        absl::StrCat("the target has backups of two clusters: choose --at ", last.timestamp,
+                     " for cluster ", last.manifest.cluster_id(), ", or --at ", other.timestamp,
+                     " for cluster ", other.manifest.cluster_id()));
+  }
+  return chosen;
+}
+
 absl::StatusOr<Manifest> RecordsAt(const std::vector<Link>& links, const Link& last, uint64_t at) {
   auto history = [](const Manifest& manifest) {
     return std::tuple(manifest.cluster_id(), manifest.history().nonce(),

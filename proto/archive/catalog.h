@@ -65,6 +65,9 @@ absl::Status LoadSummaries(std::span<Link> links);
 // A full backup and the incremental ones that lead from it to `at`; 0: to the newest backup. They
 // are loaded and intact, and only the last one has the users.
 absl::StatusOr<std::vector<Link>> ChainTo(const std::vector<Link>& links, uint64_t at);
+// As ChainTo, for a restore. If two clusters have written to the target, `at` must select one of
+// them: FAILED_PRECONDITION names a timestamp of each.
+absl::StatusOr<std::vector<Link>> ChainOfOneCluster(const std::vector<Link>& links, uint64_t at);
 // The manifest with the users and settings for `at`. `last` ends the result of ChainTo. During a
 // full backup the previous chain continues, and saves them much sooner after `at` than the new
 // chain.

@@ -40,7 +40,7 @@ std::vector<backup::Link> ChainToRestore(const BackupTarget& target,
                                          const std::vector<backup::Link>& links, uint64_t at) {
   if (links.empty())
     throw Failure{absl::NotFoundError(Escape(target.name()) + " holds no complete backup")};
-  auto chain = OrFail(backup::ChainTo(links, at));
+  auto chain = OrFail(backup::ChainOfOneCluster(links, at));
   // Anybody who can write the target can make an unencrypted backup.
   if (!backup::IsEncrypted(chain.back().manifest) &&
       !OrFail(target.archive().keys->KeyId()).empty())
