@@ -98,6 +98,30 @@ class Buckets(TargetTest):
                 self.assertEqual(self.s3.objects[marker], claimed)
             self.s3.objects.update(kept)
 
+    def test_an_odd_refusal_of_a_claim_is_no_reason_to_drop_its_condition(self):
+        conditions = []
+
+        def hook(method, name, headers):
+            if method == "PUT" and name.endswith("MARKER"):
+                conditions.append("If-None-Match" in headers)
+                raise S3Error(400, "InvalidArgument", "The key is disabled")
+        with mock.patch.object(self.s3, "hook", hook):
+            self.assertIn("The key is disabled", self.other.refusal("backup", "create", self.target))
+        self.assertEqual(set(conditions), {True})
+
+    def test_a_restore_does_not_choose_between_two_clusters(self):
+        marker, timestamps = self.target.prefix + "MARKER", {}
+        for value, cluster in ("first", self.cluster), ("second", self.other):
+            self.s3.objects.pop(marker, None)
+            cluster.ctl("put", "owner", value)
+            timestamps[value] = cluster.create(self.target)["timestamp"]
+        restore = ["restore", self.target, "--replace"]
+        message = self.cluster.refusal(*restore)
+        for value, timestamp in timestamps.items():
+            self.assertIn(f"--at {timestamp} for cluster", message)
+            self.other.ctl(*restore, "--at", timestamp)
+            self.assertEqual(self.other.ctl("get", "owner").strip(), value)
+
     def test_one_of_two_clusters_claims_a_target(self):
         waits = threading.Event()
 

@@ -1,7 +1,9 @@
 """The sources of S3 credentials, and server-side encryption. All servers are on loopback."""
 import pathlib
 import tempfile
+import threading
 import unittest
+from unittest import mock
 
 from credentials_mock import ROLE, TOKEN, CredentialsMock
 from s3_mock import S3Error, S3Mock
@@ -50,9 +52,15 @@ class Credentials(unittest.TestCase):
         for role, source, cause in [(ROLE + "x", "source_profile = keys", "AccessDenied"),
                                     (ROLE, "source_profile = default", "a cycle"),
                                     (ROLE, "source_profile = typo", "[profile typo]"),
-                                    (ROLE, "", "needs source_profile")]:
+                                    (ROLE, "", "needs source_profile"),
+                                    (ROLE, "source_profile = keys\nmfa_serial = 1", "mfa_serial"),
+                                    ("", "credential_process = true", "credential_process"),
+                                    ("", "sso_role_name = a", "sso_role_name")]:
             configure(role, source)
             self.assert_refused(cause)
+        self.issuer.clock_offset_s = 7200
+        configure(ROLE, "source_profile = keys\nrole_session_name = skewed")
+        self.assert_backs_up()
 
     def test_web_identity_and_an_expired_token(self):
         self.start(AWS_WEB_IDENTITY_TOKEN_FILE=self.token, AWS_ROLE_ARN=ROLE)
@@ -73,6 +81,28 @@ class Credentials(unittest.TestCase):
         self.start(AWS_CONTAINER_CREDENTIALS_FULL_URI=self.issuer.endpoint + "/agent",
                    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=self.token)
         until(lambda: self.assert_backs_up() or len(self.issuer.issued) > 1)
+
+    def test_a_renewal_delays_nobody_and_its_failure_is_reported(self):
+        self.start(AWS_CONTAINER_CREDENTIALS_FULL_URI=self.issuer.endpoint + "/agent",
+                   AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=self.token)
+        for body in (b"no role, hidden.identity-token\n", b'{"code": "A", "message": "no role"}'):
+            with mock.patch.object(self.issuer, "_execute", return_value=(400, {}, body)):
+                self.assert_refused("no role")
+        self.issuer.lifetime_s = 30
+        self.assert_backs_up()
+        asked, released = threading.Event(), threading.Event()
+
+        def refuse_later(*request):
+            asked.set()
+            released.wait()
+            return 403, {}, b"the role was deleted"
+        self.issuer._execute = refuse_later
+        self.addCleanup(released.set)
+        until(lambda: self.cluster.ctl("backup", "list", self.target) and asked.is_set())
+        self.cluster.ctl("backup", "list", self.target)
+        released.set()
+        until(lambda: "the role was deleted" in self.cluster.ctl("health", code=None))
+        self.assertIn("cannot be renewed", self.cluster.log(1))
 
     def test_the_instance_is_asked_only_if_configured(self):
         self.start()

@@ -164,7 +164,8 @@ class S3Mock:
             raise S3Error(403, "SignatureDoesNotMatch", "The signature does not match",
                           AWSAccessKeyId=key, CanonicalRequest=canonical)
         if abs(calendar.timegm(time.strptime(date, "%Y%m%dT%H%M%SZ")) - self._now()) > SKEW_S_MAX:
-            raise S3Error(403, "RequestTimeTooSkewed", "The request time is too far off")
+            code = "RequestTimeTooSkewed" if service == "s3" else "SignatureDoesNotMatch"
+            raise S3Error(403, code, "The request time is too far off")
         if payload != hashlib.sha256(body).hexdigest():
             raise S3Error(400, "XAmzContentSHA256Mismatch", "The payload hash does not match")
         if method == "PUT" and "Content-MD5" not in headers:

@@ -33,10 +33,15 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 
-std::string UrlOf(const std::string& bucket, const Settings& parameters,
-                  const Settings& environment = {}, const std::string& profile_region = "") {
-  absl::StatusOr<Endpoint> found = ResolveEndpoint(bucket, parameters, environment, profile_region);
+// `config` is the text of the default profile.
+std::string UrlOf(const std::string& bucket, const Settings& parameters, Settings environment = {},
+                  const std::string& config = "") {
+  const ScratchDirectory home;
+  std::ofstream(environment["AWS_CONFIG_FILE"] = home.path() + "/config") << "[default]\n"
+                                                                          << config;
+  absl::StatusOr<Endpoint> found = ResolveEndpoint(bucket, parameters, Profile(environment, ""));
   if (!found.ok()) return found.status().ToString();
+  if (!found->refusal.ok()) return found->refusal.ToString();
   return absl::StrCat(found->scheme, "://", found->host, found->PathOf("k"));
 }
 
@@ -46,10 +51,10 @@ TEST(S3EndpointTest, DefaultsToTheRegionalEndpoint) {
   EXPECT_EQ(UrlOf("bak", {{"region", "cn-north-1"}}),
             "https://bak.s3.cn-north-1.amazonaws.com.cn/k");
   Settings both = {{"AWS_REGION", "b"}, {"AWS_DEFAULT_REGION", "c"}};
-  EXPECT_THAT(UrlOf("bak", {{"region", "a"}}, both, "d"), HasSubstr(".s3.a."));
-  EXPECT_THAT(UrlOf("bak", {}, both, "d"), HasSubstr(".s3.b."));
-  EXPECT_THAT(UrlOf("bak", {}, {{"AWS_DEFAULT_REGION", "c"}}, "d"), HasSubstr(".s3.c."));
-  EXPECT_THAT(UrlOf("bak", {}, {{"AWS_REGION", ""}}, "d"), HasSubstr(".s3.d."));
+  EXPECT_THAT(UrlOf("bak", {{"region", "a"}}, both, "region = d"), HasSubstr(".s3.a."));
+  EXPECT_THAT(UrlOf("bak", {}, both, "region = d"), HasSubstr(".s3.b."));
+  EXPECT_THAT(UrlOf("bak", {}, {{"AWS_DEFAULT_REGION", "c"}}, "region = d"), HasSubstr(".s3.c."));
+  EXPECT_THAT(UrlOf("bak", {}, {{"AWS_REGION", ""}}, "region = d"), HasSubstr(".s3.d."));
 }
 
 TEST(S3EndpointTest, CustomEndpointIsAddressedByPath) {
@@ -60,12 +65,23 @@ TEST(S3EndpointTest, CustomEndpointIsAddressedByPath) {
   EXPECT_EQ(UrlOf("bak", {{"endpoint", "https://[::1]:90"}}), "https://[::1]:90/bak/k");
 }
 
-TEST(S3EndpointTest, TheEndpointOfAProfileRedirectsNoTarget) {
-  Endpoint unchanged = ResolveEndpoint("bak", {}, {}, "", "http://a").value();
-  EXPECT_EQ(unchanged.host, "bak.s3.us-east-1.amazonaws.com");
-  EXPECT_THAT(unchanged.advice, HasSubstr("endpoint=profile"));
-  EXPECT_EQ(ResolveEndpoint("bak", {{"endpoint", "profile"}}, {}, "", "http://a")->host, "a");
+TEST(S3EndpointTest, TheEndpointOfAProfileIsUsedOrRefused) {
+  const std::string own = "endpoint_url = http://a\n";
+  const std::string section = own + "services = s\n[services s]\ns3 =\n  endpoint_url = http://b\n";
+  EXPECT_THAT(UrlOf("bak", {}, {}, own), HasSubstr("endpoint=profile"));
+  EXPECT_THAT(UrlOf("bak", {}, {}, section), HasSubstr("[services s]"));
+  EXPECT_EQ(UrlOf("bak", {{"endpoint", "profile"}}, {}, own), "http://a/bak/k");
+  EXPECT_EQ(UrlOf("bak", {{"endpoint", "profile"}}, {}, section), "http://b/bak/k");
+  EXPECT_EQ(UrlOf("bak", {}, {{"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true"}}, section),
+            UrlOf("bak", {}));
   EXPECT_THAT(UrlOf("bak", {{"endpoint", "profile"}}), HasSubstr("endpoint_url must"));
+}
+
+TEST(S3EndpointTest, HasTheVariantsAndPartitionsOfAws) {
+  EXPECT_EQ(UrlOf("bak", {}, {{"AWS_USE_FIPS_ENDPOINT", "TRUE"}}, "use_dualstack_endpoint = true"),
+            "https://bak.s3-fips.dualstack.us-east-1.amazonaws.com/k");
+  EXPECT_EQ(UrlOf("My_bak", {{"region", "eusc-de-east-1"}}),
+            "https://s3.eusc-de-east-1.amazonaws.eu/My_bak/k");
 }
 
 TEST(S3EndpointTest, AContainerTokenGoesToNoOtherHostWithoutTls) {
@@ -98,7 +114,7 @@ TEST(S3EndpointTest, RejectsBadValuesWithoutRepeatingThem) {
     EXPECT_THAT(UrlOf("bak", {{name, value}}),
                 AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr(name), Not(HasSubstr("hidden"))));
   }
-  for (const char* bucket : {"", "ab", "Backups", "-bak", "b..k", "a:hidden@bak"})
+  for (const char* bucket : {"", "ab", "bak_", "-bak", "b..k", "a:hidden@bak"})
     EXPECT_THAT(UrlOf(bucket, {}), AllOf(HasSubstr("bucket name"), Not(HasSubstr("hidden"))));
   EXPECT_THAT(UrlOf("bak", {{"endpoint", "http://127.0.0.1:90"}, {"addressing", "virtual"}}),
               HasSubstr("INVALID_ARGUMENT"));
@@ -108,7 +124,7 @@ TEST(S3CredentialsTest, ParsesFilesAsEditorsSaveThem) {
   EXPECT_EQ(ParseSection("\xEF\xBB\xBF[ profile  a ] # note\r\n; x = 1\r\n  Key = b#c= ; note\r\n"
                          "s3 =\r\n  key = nested\r\nlast=1\r\n[other]\r\nkey = d",
                          "profile a"),
-            (Settings{{"key", "b#c="}, {"s3", ""}, {"last", "1"}}));
+            (Settings{{"key", "b#c="}, {"s3", ""}, {"s3.key", "nested"}, {"last", "1"}}));
 }
 
 TEST(S3CredentialsTest, SourcesHaveAnOrderAndAreReadAgain) {
@@ -138,6 +154,34 @@ TEST(S3CredentialsTest, SourcesHaveAnOrderAndAreReadAgain) {
   EXPECT_EQ(Profile(environment, "p").ReadCredentials()->access_key, "second");
   environment["AWS_SESSION_TOKEN"] = "two\nlines";
   EXPECT_FALSE(Profile(environment, "").ReadCredentials().ok());
+}
+
+// Each line of the file KVD_TEST_S3_CASES has the variables of a case, as a JSON object. Prints
+// the requests that kvd would make, for botocore_test.py. Contacts nothing.
+TEST(S3CredentialsTest, PrintsPlans) {
+  const char* path = std::getenv("KVD_TEST_S3_CASES");
+  if (path == nullptr) GTEST_SKIP() << "KVD_TEST_S3_CASES is not set";
+  std::ifstream cases(path);
+  for (std::string line; std::getline(cases, line);) {
+    const Settings variables = ReadJsonFields(line);
+    const Profile profile(variables, Lookup(variables, "profile"));
+    auto bucket = ResolveEndpoint(Lookup(variables, "bucket"), {}, profile);
+    auto plan = PlanCredentials(profile);
+    absl::Status status = bucket.ok() ? bucket->refusal : bucket.status();
+    status.Update(plan.status());
+    if (status.ok() && plan->source == CredentialPlan::Source::kContainer)
+      status = ContainerAgentUrl(variables).status();
+    if (!status.ok()) {
+      std::cout << "plan: refused " << status.message() << "\n";
+      continue;
+    }
+    const char* const sources[] = {plan->keys.access_key.c_str(), plan->token_file.c_str(),
+                                   "container", "instance"};
+    std::cout << "plan: " << sources[static_cast<size_t>(plan->source)];
+    for (const Settings& role : plan->roles)
+      std::cout << " " << role.at("RoleArn") << "@" << ResolveSts(*bucket, profile).value().host;
+    std::cout << " " << bucket->region << " " << bucket->host << bucket->PathOf("k") << "\n";
+  }
 }
 
 TEST(S3RetryTest, BacksOffForAFewSeconds) {

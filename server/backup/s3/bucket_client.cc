@@ -1,14 +1,9 @@
 #include "server/backup/s3/bucket_client.h"
 
-#include <algorithm>
-#include <optional>
-#include <random>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "server/backup/s3/retry_policy.h"
 #include "server/backup/s3/signature.h"
 
 namespace kvd::backup::s3 {
@@ -18,16 +13,6 @@ namespace {
 constexpr size_t kDocumentBytesMax = 16 << 20;
 // Reads ask for 8 MiB at most, but a server that ignores Range sends the whole object.
 constexpr size_t kObjectBytesMax = 128 << 20;
-constexpr std::chrono::milliseconds kSleepStep{20};
-
-double RandomFraction() {
-  thread_local std::minstd_rand generator(std::random_device{}());
-  return std::uniform_real_distribution<double>()(generator);
-}
-
-Outcome OutcomeOf(const absl::Status& status) {
-  return Outcome::Of(status.code(), std::string(status.message()));
-}
 
 }  // namespace
 
@@ -38,53 +23,30 @@ bool HasExpiredToken(const Outcome& outcome) {
 BucketClient::BucketClient(Endpoint endpoint, const Profile& profile,
                            const std::atomic<bool>* stopping)
     : endpoint_(std::move(endpoint)),
-      stopping_(stopping),
       credentials_(profile, endpoint_, stopping),
-      http_(endpoint_.proxy, Lookup(profile.environment(), "AWS_CA_BUNDLE"), stopping) {}
+      service_(endpoint_.proxy, endpoint_.ca_file, stopping) {}
 
 Outcome BucketClient::Call(const Request& request, const Reader& read) {
+  if (!endpoint_.refusal.ok()) return Outcome::Of(endpoint_.refusal);
   const std::string payload_hash = Sha256Hex(request.body);
-  std::chrono::steady_clock::time_point first_failure;
-  bool renewed = false;
-  for (int attempts = 1;; ++attempts) {
+  for (bool renewed = false;; renewed = true) {
     absl::StatusOr<Credentials> credentials = credentials_.Get();
-    Outcome outcome = credentials.ok() ? Attempt(request, payload_hash, *credentials, read)
-                                       : OutcomeOf(credentials.status());
+    if (!credentials.ok()) return Outcome::Of(credentials.status());
+    Outcome outcome = service_.Call(
+        [&](absl::Duration offset) { return Prepare(request, payload_hash, *credentials, offset); },
+        read);
     if (outcome.ok()) return outcome;
-    bool renews = HasExpiredToken(outcome) && !std::exchange(renewed, true);
-    if (renews) credentials_.Discard(*credentials);
-
-    auto now = std::chrono::steady_clock::now();
-    if (attempts == 1) first_failure = now;
-    auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - first_failure);
-    std::optional<std::chrono::milliseconds> delay =
-        RetryDelay(renews ? absl::StatusCode::kUnavailable : outcome.status, attempts, elapsed,
-                   RandomFraction());
-    if (!delay) {
-      if (outcome.status == absl::StatusCode::kDeadlineExceeded)
-        outcome.status = absl::StatusCode::kUnavailable;
-      if (credentials.ok()) outcome.message = Describe(outcome, *credentials) + endpoint_.advice;
+    if (renewed || !HasExpiredToken(outcome)) {
+      outcome.message = Describe(outcome, *credentials);
       return outcome;
     }
-    Sleep(*delay);
+    credentials_.Discard(*credentials);
   }
-}
-
-Outcome BucketClient::Attempt(const Request& request, const std::string& payload_hash,
-                              const Credentials& credentials, const Reader& read) {
-  absl::StatusOr<HttpResponse> response = http_.Send(Prepare(request, payload_hash, credentials));
-  if (!response.ok()) return OutcomeOf(response.status());
-  if (response->status / 100 == 2) return read ? read(*response) : Outcome{};
-  Outcome error = ReadError(*response);
-  if (error.code == "RequestTimeTooSkewed" && response->date) {
-    clock_offset_s_ = absl::ToInt64Seconds(*response->date - absl::Now());
-    error.status = absl::StatusCode::kUnavailable;
-  }
-  return error;
 }
 
 HttpRequest BucketClient::Prepare(const Request& request, const std::string& payload_hash,
-                                  const Credentials& credentials) const {
+                                  const Credentials& credentials,
+                                  absl::Duration clock_offset) const {
   std::string path = endpoint_.PathOf(request.key);
   std::string query = EncodeQuery(request.query);
   HttpRequest http;
@@ -107,7 +69,6 @@ HttpRequest BucketClient::Prepare(const Request& request, const std::string& pay
                   (request.method == "PUT" ? query.empty() : request.query.contains("uploads"));
   if (encrypts) http.headers.insert(endpoint_.encryption.begin(), endpoint_.encryption.end());
 
-  absl::Duration clock_offset = absl::Seconds(clock_offset_s_.load());
   // libcurl 7.88 misorders a header whose name is a prefix of another, as those of SSE-KMS are.
   if (!encrypts && CanCurlSign(clock_offset, path, query)) {
     http.credentials = &credentials;
@@ -117,11 +78,6 @@ HttpRequest BucketClient::Prepare(const Request& request, const std::string& pay
                           query, std::move(http.headers));
   }
   return http;
-}
-
-void BucketClient::Sleep(std::chrono::milliseconds duration) const {
-  for (; duration.count() > 0 && !stopping_->load(); duration -= kSleepStep)
-    std::this_thread::sleep_for(std::min(duration, kSleepStep));
 }
 
 }  // namespace kvd::backup::s3

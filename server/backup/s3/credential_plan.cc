@@ -40,24 +40,46 @@ Settings RoleParameters(const Settings& properties) {
   return role;
 }
 
-absl::Status ProfileError(const Profile& profile, const char* problem) {
+absl::Status ProfileError(const Profile& profile, absl::string_view problem) {
   return absl::FailedPreconditionError(
       absl::StrCat("the S3 profile ", Printable(profile.name()), " has ", problem));
 }
 
+// Refuses a profile for which AWS's tools would use a source that kvd lacks.
+absl::Status CheckSupported(const Profile& profile, const Settings& properties) {
+  std::vector<const char*> preferred = {"sso_account_id", "sso_role_name"};
+  if (!profile.HasKeysInCredentialsFile())
+    preferred.insert(preferred.end(), {"login_session", "credential_process"});
+  for (const char* name : preferred) {
+    if (properties.contains(name))
+      return ProfileError(profile, absl::StrCat(name, ", which kvd does not support"));
+  }
+  return absl::OkStatus();
+}
+
 Plan PlanRole(const Profile& profile, const Settings& properties, int depth);
+
+Plan PlanSourceProfile(const Profile& profile, int depth) {
+  const Settings properties = profile.ReadProperties();
+  if (HasRole(properties) &&
+      (!HasKeys(properties) || properties.contains("web_identity_token_file")))
+    return PlanRole(profile, properties, depth);
+  const absl::Status supported = CheckSupported(profile, properties);
+  return supported.ok() ? PlanKeys(profile) : supported;
+}
 
 // The credentials with which the profile's role is assumed.
 Plan PlanRoleSource(const Profile& profile, const Settings& properties, int depth) {
   constexpr int kDepthMax = 8;
   if (std::string file = Lookup(properties, "web_identity_token_file"); !file.empty())
     return CredentialPlan{.source = Source::kWebIdentity, .token_file = file};
+  if (properties.contains("mfa_serial"))
+    return ProfileError(profile, "mfa_serial, which kvd does not support");
   if (std::string name = Lookup(properties, "source_profile"); !name.empty()) {
     if (depth == kDepthMax) return ProfileError(profile, "a cycle of source_profile");
-    Profile parent(profile.environment(), name);
-    Settings inherited = parent.ReadProperties();
-    return HasKeys(inherited) || !HasRole(inherited) ? PlanKeys(parent)
-                                                     : PlanRole(parent, inherited, depth + 1);
+    if (properties.contains("credential_source"))
+      return ProfileError(profile, "both source_profile and credential_source");
+    return PlanSourceProfile(Profile(profile.environment(), name), depth + 1);
   }
   std::string source = Lookup(properties, "credential_source");
   if (source == "EcsContainer") return CredentialPlan{.source = Source::kContainer};
@@ -78,25 +100,44 @@ Plan PlanRole(const Profile& profile, const Settings& properties, int depth) {
   return plan;
 }
 
+// Each of the variables takes precedence over its property, unless the bucket names the profile.
+Settings WithWebIdentityVariables(const Profile& profile, Settings properties) {
+  for (const auto& [variable, property] :
+       {std::pair("AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"),
+        std::pair("AWS_ROLE_ARN", "role_arn"),
+        std::pair("AWS_ROLE_SESSION_NAME", "role_session_name")}) {
+    const std::string value = Lookup(profile.environment(), variable);
+    if (!value.empty() && !profile.is_explicit()) properties[property] = value;
+  }
+  return properties;
+}
+
 }  // namespace
 
 absl::StatusOr<CredentialPlan> PlanCredentials(const Profile& profile) {
+  auto variable = [&profile](const char* name) { return Lookup(profile.environment(), name); };
+  // AWS's tools disagree about the order of the two.
+  if (const std::string other = variable("AWS_DEFAULT_PROFILE");
+      !profile.is_explicit() && !other.empty() && other != profile.name()) {
+    return absl::FailedPreconditionError(
+        "AWS_PROFILE and AWS_DEFAULT_PROFILE name different profiles: unset one of them");
+  }
   if (profile.UsesEnvironmentKeys()) return PlanKeys(profile);
   const Settings properties = profile.ReadProperties();
-  if (HasRole(properties)) return PlanRole(profile, properties, 0);
   // A misspelt profile must not select another identity.
-  if (HasKeys(properties) || (properties.empty() && profile.name() != "default"))
-    return PlanKeys(profile);
-  auto variable = [&profile](const char* name) { return Lookup(profile.environment(), name); };
-  if (std::string file = variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty()) {
-    if (variable("AWS_ROLE_ARN").empty())
-      return absl::FailedPreconditionError("AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
-    return PlanRole(profile,
-                    {{"web_identity_token_file", file},
-                     {"role_arn", variable("AWS_ROLE_ARN")},
-                     {"role_session_name", variable("AWS_ROLE_SESSION_NAME")}},
-                    0);
+  if (properties.empty() && profile.name() != "default") return PlanKeys(profile);
+  if (HasRole(properties) && !properties.contains("web_identity_token_file"))
+    return PlanRole(profile, properties, 0);
+  if (const Settings web = WithWebIdentityVariables(profile, properties);
+      !Lookup(web, "web_identity_token_file").empty()) {
+    if (!Lookup(web, "role_arn").empty()) return PlanRole(profile, web, 0);
+    return absl::FailedPreconditionError(
+        "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN, and web_identity_token_file needs "
+        "role_arn");
   }
+  if (absl::Status supported = CheckSupported(profile, properties); !supported.ok())
+    return supported;
+  if (HasKeys(properties)) return PlanKeys(profile);
   if (!variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").empty() ||
       !variable("AWS_CONTAINER_CREDENTIALS_FULL_URI").empty())
     return CredentialPlan{.source = Source::kContainer};

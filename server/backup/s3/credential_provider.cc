@@ -1,5 +1,7 @@
 #include "server/backup/s3/credential_provider.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -7,18 +9,32 @@ namespace kvd::backup::s3 {
 
 absl::StatusOr<Credentials> CredentialProvider::Get() {
   using Source = CredentialPlan::Source;
-  constexpr std::chrono::seconds kRenewalRetry{30};
-  // The threads that have waited for a failed fetch share its error.
-  constexpr std::chrono::milliseconds kErrorKept{100};
   absl::StatusOr<CredentialPlan> plan =
       uses_instance_ ? CredentialPlan{.source = Source::kInstance} : PlanCredentials(profile_);
   if (!plan.ok()) return plan.status();
   if (plan->source == Source::kKeys && plan->roles.empty()) return plan->keys;
 
+  std::unique_lock lock(mutex_);
+  while (true) {
+    if (plan_ != *plan && !fetching_) {
+      plan_ = *plan;
+      renewal_ = expiry_ = {};
+    }
+    const Clock::time_point now = Clock::now();
+    const bool is_own = plan_ == *plan;
+    if (now >= renewal_ && !std::exchange(fetching_, true))
+      fetcher_ = std::jthread([this, plan = plan_] { Fetch(plan); });
+    if (is_own && now < expiry_) return current_;
+    // The callers that wait for a fetch share its error.
+    fetched_.wait(lock, [this, before = fetches_] { return fetches_ != before; });
+    if (is_own && !error_.ok()) return error_;
+  }
+}
+
+void CredentialProvider::Fetch(const CredentialPlan& plan) {
+  constexpr std::chrono::seconds kRenewalRetry{30};
+  absl::StatusOr<TemporaryCredentials> fetched = services_.Fetch(plan);
   std::lock_guard lock(mutex_);
-  if (std::exchange(plan_, *plan) != *plan) renewal_ = expiry_ = {};
-  if (Clock::now() < renewal_) return current_;
-  absl::StatusOr<TemporaryCredentials> fetched = services_.Fetch(plan_);
   const Clock::time_point now = Clock::now();
   if (fetched.ok()) {
     auto lifetime = absl::ToChronoMilliseconds(
@@ -26,18 +42,28 @@ absl::StatusOr<Credentials> CredentialProvider::Get() {
     current_ = fetched->keys;
     renewal_ = now + lifetime / 2;
     expiry_ = now + lifetime;
-  } else if (now < expiry_) {
-    renewal_ = std::min(now + kRenewalRetry, expiry_);
   } else {
-    current_ = fetched.status();
-    renewal_ = now + kErrorKept;
+    renewal_ = std::min(now + kRenewalRetry, expiry_);
+    if (now < expiry_ && fetched.status() != error_ && !absl::IsCancelled(fetched.status())) {
+      spdlog::warn("the S3 credentials expire in {} s, and cannot be renewed: {}",
+                   (expiry_ - now) / std::chrono::seconds(1),
+                   std::string(fetched.status().message()));
+    }
   }
-  return current_;
+  error_ = fetched.status();
+  fetching_ = false;
+  ++fetches_;
+  fetched_.notify_all();
 }
 
 void CredentialProvider::Discard(const Credentials& credentials) {
   std::lock_guard lock(mutex_);
-  if (current_.ok() && *current_ == credentials) renewal_ = expiry_ = {};
+  if (current_ == credentials) renewal_ = expiry_ = {};
+}
+
+absl::Status CredentialProvider::RenewalError() const {
+  std::lock_guard lock(mutex_);
+  return Clock::now() < expiry_ ? error_ : absl::OkStatus();
 }
 
 }  // namespace kvd::backup::s3

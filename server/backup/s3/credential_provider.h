@@ -1,9 +1,11 @@
-// The current credentials of one bucket. Temporary ones are kept for half of their lifetime, and
-// until they expire if they cannot be renewed. Thread-safe.
+// The current credentials of one bucket. Temporary ones are renewed in the background from half of
+// their lifetime on, and are used until they expire. Thread-safe.
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <mutex>
+#include <thread>
 
 #include "server/backup/s3/credential_services.h"
 
@@ -17,23 +19,33 @@ class CredentialProvider {
         uses_instance_(bucket.uses_instance_credentials),
         services_(profile, bucket, stopping) {}
 
-  // Blocks while they are fetched. Fails as PlanCredentials and CredentialServices do.
+  // Blocks only if there are no valid ones. Fails as PlanCredentials and CredentialServices do.
   absl::StatusOr<Credentials> Get();
   // After the server has called them expired.
   void Discard(const Credentials& credentials);
+  // The error of the latest renewal, while the credentials that it should replace are still valid.
+  absl::Status RenewalError() const;
 
  private:
   using Clock = std::chrono::steady_clock;
+
+  // Runs on `fetcher_`.
+  void Fetch(const CredentialPlan& plan);
 
   const Profile profile_;
   const bool uses_instance_;
   CredentialServices services_;
 
-  std::mutex mutex_;  // Guards the rest, and is held during a fetch.
+  mutable std::mutex mutex_;  // Guards the rest.
   CredentialPlan plan_;
-  absl::StatusOr<Credentials> current_;
+  Credentials current_;
+  absl::Status error_;  // of the latest fetch
   Clock::time_point renewal_;
   Clock::time_point expiry_;
+  bool fetching_ = false;
+  uint64_t fetches_ = 0;  // that have ended
+  std::condition_variable fetched_;
+  std::jthread fetcher_;
 };
 
 }  // namespace kvd::backup::s3

@@ -1,8 +1,5 @@
 #include "server/backup/s3/credential_services.h"
 
-#include <google/protobuf/struct.pb.h>
-#include <google/protobuf/util/json_util.h>
-
 #include <algorithm>
 #include <fstream>
 #include <utility>
@@ -15,6 +12,7 @@
 #include "proto/foundation/base/files.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "server/backup/s3/responses.h"
+#include "server/backup/s3/signature.h"
 #include "server/backup/s3/xml.h"
 
 namespace kvd::backup::s3 {
@@ -22,14 +20,14 @@ namespace {
 
 using Fetched = absl::StatusOr<TemporaryCredentials>;
 
-std::string StsUrl(const Profile& profile, const std::string& region) {
-  for (const std::string& url : {Lookup(profile.environment(), "AWS_ENDPOINT_URL_STS"),
-                                 Lookup(profile.environment(), "AWS_ENDPOINT_URL"),
-                                 Lookup(profile.ReadProperties(), "endpoint_url")}) {
-    if (!url.empty()) return url;
-  }
-  return absl::StrCat("https://sts.", region, ".amazonaws.com",
-                      region.starts_with("cn-") ? ".cn" : "");
+std::string InstanceUrl(const Profile& profile) {
+  std::string url =
+      profile.ReadSetting("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint");
+  if (url.ends_with('/')) url.pop_back();
+  if (!url.empty()) return url;
+  const std::string mode = profile.ReadSetting("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE",
+                                               "ec2_metadata_service_endpoint_mode");
+  return absl::EqualsIgnoreCase(mode, "ipv6") ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
 }
 
 // A token can become part of an HTTP header.
@@ -47,19 +45,32 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
 }
 
 // `secrets` are removed from an error.
-absl::StatusOr<HttpResponse> Ask(HttpClient& client, const std::string& service,
-                                 HttpRequest request, const Credentials& secrets) {
-  request.response_bytes_max = 1 << 20;
-  absl::StatusOr<HttpResponse> response = client.Send(request);
-  if (response.ok() && response->status == 200) return response;
-  Outcome error = response.ok() ? ReadError(*response)
-                                : Outcome::Of(response.status().code(),
-                                              std::string(response.status().message()));
+absl::StatusOr<HttpResponse> Ask(ServiceClient& client, const std::string& service,
+                                 const ServiceClient::Prepare& prepare,
+                                 const Credentials& secrets) {
+  HttpResponse response;
+  Outcome error = client.Call(
+      [&prepare](absl::Duration clock_offset) {
+        HttpRequest request = prepare(clock_offset);
+        request.response_bytes_max = 1 << 20;
+        return request;
+      },
+      [&response](HttpResponse& received) {
+        response = std::move(received);
+        return Outcome();
+      });
+  if (error.ok()) return response;
   // NOT_FOUND would mean that an object is missing.
   if (error.status == absl::StatusCode::kNotFound)
     error.status = absl::StatusCode::kFailedPrecondition;
   return absl::Status(
       error.status, absl::StrCat("no credentials from ", service, ": ", Describe(error, secrets)));
+}
+
+absl::StatusOr<HttpResponse> Ask(ServiceClient& client, const std::string& service,
+                                 const HttpRequest& request, const Credentials& secrets) {
+  return Ask(
+      client, service, [&request](absl::Duration) { return request; }, secrets);
 }
 
 // The lifetime counts from the server's time, so the local clock may be wrong.
@@ -77,10 +88,14 @@ Fetched FromFields(const Settings& fields, const HttpResponse& response,
 
 Fetched FromJson(const absl::StatusOr<HttpResponse>& response, const std::string& service) {
   if (!response.ok()) return response.status();
-  google::protobuf::Struct object;
-  Settings fields;
-  if (google::protobuf::util::JsonStringToMessage(response->body, &object).ok()) {
-    for (const auto& field : object.fields()) fields[field.first] = field.second.string_value();
+  const Settings fields = ReadJsonFields(response->body);
+  // The instance metadata service reports an error with the status 200.
+  if (const std::string message = Lookup(fields, "Message");
+      !message.empty() && !fields.contains("AccessKeyId")) {
+    const Outcome error{absl::StatusCode::kFailedPrecondition, response->status,
+                        Lookup(fields, "Code"), message};
+    return absl::FailedPreconditionError(
+        absl::StrCat("no credentials from ", service, ": ", Describe(error, {})));
   }
   return FromFields(fields, *response, service);
 }
@@ -107,17 +122,16 @@ absl::StatusOr<std::string> ContainerAgentUrl(const Settings& environment) {
   }
   return absl::FailedPreconditionError(
       "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, 127.0.0.1, or the address of the agent "
-      "of "
-      "ECS or EKS; AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with '/'");
+      "of ECS or EKS; AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with '/'");
 }
 
 CredentialServices::CredentialServices(const Profile& profile, const Endpoint& bucket,
                                        const std::atomic<bool>* stopping)
     : environment_(profile.environment()),
-      region_(bucket.region),
-      sts_url_(StsUrl(profile, region_)),
-      sts_(bucket.proxy, Lookup(environment_, "AWS_CA_BUNDLE"), stopping),
-      local_("", Lookup(environment_, "AWS_CA_BUNDLE"), stopping) {}
+      sts_endpoint_(ResolveSts(bucket, profile)),
+      instance_url_(InstanceUrl(profile)),
+      sts_(bucket.proxy, bucket.ca_file, stopping),
+      local_("", bucket.ca_file, stopping) {}
 
 Fetched CredentialServices::Fetch(const CredentialPlan& plan) {
   Fetched current = TemporaryCredentials{plan.keys, absl::InfiniteDuration()};
@@ -131,7 +145,12 @@ Fetched CredentialServices::Fetch(const CredentialPlan& plan) {
 Fetched CredentialServices::AssumeRole(Settings parameters, const Credentials& keys,
                                        const std::string& token_file) {
   const std::string service = "STS for " + ToUtf8(parameters["RoleArn"]);
-  HttpRequest request{.method = "POST", .url = sts_url_, .region = region_, .service = "sts"};
+  if (!sts_endpoint_.ok()) return absl::FailedPreconditionError(sts_endpoint_.status().message());
+  const Endpoint& sts = *sts_endpoint_;
+  HttpRequest request{.method = "POST",
+                      .url = absl::StrCat(sts.scheme, "://", sts.host, sts.PathOf("")),
+                      .region = sts.region,
+                      .service = "sts"};
   request.headers["content-type"] = "application/x-www-form-urlencoded";
   parameters["Version"] = "2011-06-15";
   Credentials secrets = keys;
@@ -147,7 +166,17 @@ Fetched CredentialServices::AssumeRole(Settings parameters, const Credentials& k
   }
   const std::string body = EncodeQuery(parameters);
   request.body = body;
-  absl::StatusOr<HttpResponse> response = Ask(sts_, service, request, secrets);
+  auto prepare = [&](absl::Duration clock_offset) {
+    HttpRequest signed_request = request;
+    if (request.credentials == nullptr || CanCurlSign(clock_offset, sts.path, ""))
+      return signed_request;
+    signed_request.credentials = nullptr;
+    signed_request.headers["x-amz-content-sha256"] = Sha256Hex(body);
+    signed_request.headers = SignAt(absl::Now() + clock_offset, keys, sts, request.method,
+                                    sts.PathOf(""), "", signed_request.headers, request.service);
+    return signed_request;
+  };
+  absl::StatusOr<HttpResponse> response = Ask(sts_, service, prepare, secrets);
   if (!response.ok()) return response.status();
   Settings fields;
   CollectFields(ParseXml(response->body).value_or(XmlElement()), &fields);
@@ -176,21 +205,18 @@ Fetched CredentialServices::AskInstance() {
   const std::string service = "the instance metadata service";
   if (absl::EqualsIgnoreCase(Lookup(environment_, "AWS_EC2_METADATA_DISABLED"), "true"))
     return absl::FailedPreconditionError("AWS_EC2_METADATA_DISABLED disables " + service);
-  std::string root = Lookup(environment_, "AWS_EC2_METADATA_SERVICE_ENDPOINT");
-  if (root.empty()) root = "http://169.254.169.254";
-  if (root.ends_with('/')) root.pop_back();
   Credentials secrets;
   auto read_line = [&](const HttpRequest& request) {
     absl::StatusOr<HttpResponse> response = Ask(local_, service, request, secrets);
     return response.ok() ? OneLine(response->body, "a response of " + service) : response.status();
   };
   auto token = read_line({.method = "PUT",
-                          .url = root + "/latest/api/token",
+                          .url = instance_url_ + "/latest/api/token",
                           .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}}});
   if (!token.ok()) return token.status();
   secrets.session_token = *token;
   HttpRequest request{.method = "GET",
-                      .url = root + "/latest/meta-data/iam/security-credentials/",
+                      .url = instance_url_ + "/latest/meta-data/iam/security-credentials/",
                       .headers = {{"x-aws-ec2-metadata-token", *token}}};
   auto role = read_line(request);
   if (!role.ok()) return role.status();

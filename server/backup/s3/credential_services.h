@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 #include "server/backup/s3/credential_plan.h"
 #include "server/backup/s3/endpoint.h"
-#include "server/backup/s3/http_client.h"
+#include "server/backup/s3/service_client.h"
 
 namespace kvd::backup::s3 {
 
@@ -26,7 +26,7 @@ class CredentialServices {
   CredentialServices(const Profile& profile, const Endpoint& bucket,
                      const std::atomic<bool>* stopping);
 
-  // Blocks, and does not retry. Errors have the codes of HttpClient, and contain no credential.
+  // Blocks. Errors have the codes of ServiceClient, and contain no credential.
   absl::StatusOr<TemporaryCredentials> Fetch(const CredentialPlan& plan);
 
  private:
@@ -37,10 +37,10 @@ class CredentialServices {
   absl::StatusOr<TemporaryCredentials> AskInstance();
 
   const Settings environment_;
-  const std::string region_;
-  const std::string sts_url_;
-  HttpClient sts_;
-  HttpClient local_;  // Never through the proxy.
+  const absl::StatusOr<Endpoint> sts_endpoint_;
+  const std::string instance_url_;
+  ServiceClient sts_;
+  ServiceClient local_;  // Never through the proxy.
 };
 
 }  // namespace kvd::backup::s3

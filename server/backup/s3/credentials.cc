@@ -1,8 +1,9 @@
 #include "server/backup/s3/credentials.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <fstream>
 #include <system_error>
 #include <utility>
@@ -53,29 +54,11 @@ std::string Lookup(const Settings& settings, const std::string& name) {
 
 Settings ReadEnvironment() {
   Settings environment;
-  for (const char* name : {"AWS_ACCESS_KEY_ID",
-                           "AWS_CA_BUNDLE",
-                           "AWS_CONFIG_FILE",
-                           "AWS_CONTAINER_AUTHORIZATION_TOKEN",
-                           "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
-                           "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-                           "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
-                           "AWS_DEFAULT_REGION",
-                           "AWS_EC2_METADATA_DISABLED",
-                           "AWS_EC2_METADATA_SERVICE_ENDPOINT",
-                           "AWS_ENDPOINT_URL",
-                           "AWS_ENDPOINT_URL_S3",
-                           "AWS_ENDPOINT_URL_STS",
-                           "AWS_PROFILE",
-                           "AWS_REGION",
-                           "AWS_ROLE_ARN",
-                           "AWS_ROLE_SESSION_NAME",
-                           "AWS_SECRET_ACCESS_KEY",
-                           "AWS_SESSION_TOKEN",
-                           "AWS_SHARED_CREDENTIALS_FILE",
-                           "AWS_WEB_IDENTITY_TOKEN_FILE",
-                           "HOME"}) {
-    if (const char* value = std::getenv(name)) environment[name] = value;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::pair<std::string, std::string> variable =
+        absl::StrSplit(*entry, absl::MaxSplits('=', 1));
+    if (variable.first.starts_with("AWS_") || variable.first == "HOME")
+      environment.insert(variable);
   }
   return environment;
 }
@@ -84,6 +67,7 @@ Settings ParseSection(std::string_view text, const std::string& section, const c
   Settings properties;
   bool selected = false;
   size_t parent_indent = std::string::npos;  // Of a property that has nested ones, as in "s3 =".
+  std::string parent;
   for (absl::string_view whole :
        absl::StrSplit(absl::StripPrefix(ToAbsl(text), "\xEF\xBB\xBF"), absl::ByAnyChar("\r\n"))) {
     absl::string_view line = absl::StripAsciiWhitespace(WithoutComment(whole));
@@ -96,23 +80,34 @@ Settings ParseSection(std::string_view text, const std::string& section, const c
       continue;
     }
     size_t equals = line.find_first_of(separators);
-    if (!selected || equals == absl::string_view::npos || indent > parent_indent) continue;
+    if (!selected || equals == absl::string_view::npos) continue;
+    const std::string name =
+        absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals)));
     absl::string_view value = absl::StripAsciiWhitespace(line.substr(equals + 1));
+    if (indent > parent_indent) {
+      properties[absl::StrCat(parent, ".", name)] = std::string(value);
+      continue;
+    }
     parent_indent = value.empty() ? indent : std::string::npos;
-    properties[absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals)))] =
-        std::string(value);
+    properties[parent = name] = std::string(value);
   }
   return properties;
 }
 
 std::string Credentials::Redact(const std::string& text) const {
-  return absl::StrReplaceAll(text,
-                             {{access_key, "***"}, {secret_key, "***"}, {session_token, "***"}});
+  std::vector<std::pair<std::string, const char*>> secrets;
+  for (const std::string& secret : {access_key, secret_key, session_token}) {
+    secrets.emplace_back(secret, "***");
+    secrets.emplace_back(absl::StrReplaceAll(secret, {{"+", "%2B"}, {"/", "%2F"}, {"=", "%3D"}}),
+                         "***");
+  }
+  return absl::StrReplaceAll(text, secrets);
 }
 
 Profile::Profile(Settings environment, const std::string& name)
     : environment_(std::move(environment)), is_explicit_(!name.empty()), name_(name) {
   if (name_.empty()) name_ = Lookup(environment_, "AWS_PROFILE");
+  if (name_.empty()) name_ = Lookup(environment_, "AWS_DEFAULT_PROFILE");
   if (name_.empty()) name_ = "default";
 }
 
@@ -122,6 +117,8 @@ absl::StatusOr<Credentials> Profile::ReadCredentials() const {
     Credentials found{Lookup(environment_, "AWS_ACCESS_KEY_ID"),
                       Lookup(environment_, "AWS_SECRET_ACCESS_KEY"),
                       Lookup(environment_, "AWS_SESSION_TOKEN")};
+    if (found.session_token.empty())
+      found.session_token = Lookup(environment_, "AWS_SECURITY_TOKEN");
     searched.emplace_back("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
     if (UsesEnvironmentKeys()) return Validated(std::move(found), searched.back());
   }
@@ -129,6 +126,8 @@ absl::StatusOr<Credentials> Profile::ReadCredentials() const {
     Credentials found{Lookup(source.properties, "aws_access_key_id"),
                       Lookup(source.properties, "aws_secret_access_key"),
                       Lookup(source.properties, "aws_session_token")};
+    if (found.session_token.empty())
+      found.session_token = Lookup(source.properties, "aws_security_token");
     if (!found.access_key.empty() || !found.secret_key.empty())
       return Validated(std::move(found), source.description);
     searched.push_back(source.description);
@@ -148,6 +147,28 @@ Settings Profile::ReadProperties() const {
   std::erase_if(properties, [](const auto& property) { return property.second.empty(); });
   properties.merge(ReadConfigurationFile().properties);
   return properties;
+}
+
+std::string Profile::ReadSetting(const char* variable, const char* property) const {
+  const std::string value = Lookup(environment_, variable);
+  return value.empty() ? Lookup(ReadProperties(), property) : value;
+}
+
+Choice Profile::ReadEndpoint(const std::string& service) const {
+  const Settings properties = ReadProperties();
+  if (const std::string name = Lookup(properties, "services"); !name.empty()) {
+    const Source section = ReadFile("AWS_CONFIG_FILE", "config", "services " + name);
+    const std::string url = Lookup(section.properties, service + ".endpoint_url");
+    // A section that is missing must not send the data to AWS. Its name is no valid URL.
+    if (!url.empty() || section.properties.empty())
+      return {absl::StrCat("the endpoint_url of ", service, " in ", section.description),
+              url.empty() ? "missing" : url};
+  }
+  return {"the profile's endpoint_url", Lookup(properties, "endpoint_url")};
+}
+
+bool Profile::HasKeysInCredentialsFile() const {
+  return !Lookup(ReadCredentialsFile().properties, "aws_access_key_id").empty();
 }
 
 bool Profile::UsesEnvironmentKeys() const {

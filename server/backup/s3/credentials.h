@@ -19,16 +19,22 @@ std::string Lookup(const Settings& settings, const std::string& name);
 Settings ReadEnvironment();
 
 // The properties in `[section]` of an INI file, with names in lower case. One of `separators`
-// ends a name. Pure.
+// ends a name. A nested property is named PARENT.NAME. Pure.
 Settings ParseSection(std::string_view text, const std::string& section,
                       const char* separators = "=:");
+
+// A value, and the name of the parameter, variable or property that supplied it.
+struct Choice {
+  std::string source;
+  std::string value;
+};
 
 struct Credentials {
   std::string access_key;
   std::string secret_key;
   std::string session_token;  // Empty unless the credentials are temporary.
 
-  // Returns `text` without any of the three.
+  // Returns `text` without any of the three, plain or percent-encoded.
   std::string Redact(const std::string& text) const;
   bool operator==(const Credentials&) const = default;
 };
@@ -40,8 +46,8 @@ absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string
 // Every call reads the files again, so credentials can be rotated without a restart.
 class Profile {
  public:
-  // An empty `name` selects AWS_PROFILE, else "default". A name takes precedence over credentials
-  // in the environment, so that each bucket can have its own.
+  // An empty `name` selects AWS_PROFILE or AWS_DEFAULT_PROFILE, else "default". A name takes
+  // precedence over credentials in the environment, so that each bucket can have its own.
   Profile(Settings environment, const std::string& name);
 
   // From the environment, else the credentials file, else the configuration file.
@@ -51,10 +57,16 @@ class Profile {
   std::string ReadRegion() const;
   // Of both files; the credentials file takes precedence.
   Settings ReadProperties() const;
+  // The variable, or else the property.
+  std::string ReadSetting(const char* variable, const char* property) const;
+  // The endpoint_url of the service in the profile's section of services, or else its own.
+  Choice ReadEndpoint(const std::string& service) const;
+  bool HasKeysInCredentialsFile() const;
   // Whether keys in the environment take precedence over the files.
   bool UsesEnvironmentKeys() const;
 
   const std::string& name() const { return name_; }
+  bool is_explicit() const { return is_explicit_; }
   const Settings& environment() const { return environment_; }
 
  private:

@@ -10,18 +10,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "server/backup/s3/aws_hosts.h"
 
 namespace kvd::backup::s3 {
 namespace {
 
 constexpr const char* kParameterNames[] = {"addressing", "credentials", "endpoint", "profile",
                                            "proxy",      "region",      "sse",      "sse-kms-key"};
-
-// A value, and the name of the parameter or variable that supplied it.
-struct Choice {
-  std::string source;
-  std::string value;
-};
 
 Choice Choose(const Settings& parameters, const std::string& name, const Settings& environment,
               std::initializer_list<const char*> variables) {
@@ -52,10 +47,38 @@ std::string PercentEncode(std::string_view text, std::string_view unreserved) {
   return encoded;
 }
 
+// Other servers, and AWS's oldest buckets, have more names than AWS accepts today.
 bool IsBucketName(const std::string& name) {
-  return name.size() >= 3 && name.size() <= 63 && IsAlphanumericOr(".-", name) &&
-         name == absl::AsciiStrToLower(name) && absl::ascii_isalnum(name.front()) &&
-         absl::ascii_isalnum(name.back()) && !absl::StrContains(name, "..");
+  return name.size() >= 3 && name.size() <= 255 && IsAlphanumericOr(".-_", name) &&
+         absl::ascii_isalnum(name.front()) && absl::ascii_isalnum(name.back()) &&
+         !absl::StrContains(name, "..");
+}
+
+// A wildcard certificate does not cover a name with dots.
+bool FitsInHostName(const std::string& bucket) {
+  return bucket.size() <= 63 && IsAlphanumericOr("-", bucket) &&
+         bucket == absl::AsciiStrToLower(bucket);
+}
+
+bool IsTrue(const std::string& value) { return absl::EqualsIgnoreCase(value, "true"); }
+
+HostVariant ReadVariant(const Profile& profile) {
+  return {.fips = IsTrue(profile.ReadSetting("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint")),
+          .dual_stack =
+              IsTrue(profile.ReadSetting("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint"))};
+}
+
+std::string DefaultS3Url(const std::string& region, const Profile& profile) {
+  HostVariant variant = ReadVariant(profile);
+  const Settings properties = profile.ReadProperties();
+  variant.dual_stack |= IsTrue(Lookup(properties, "s3.use_dualstack_endpoint"));
+  variant.accelerate = IsTrue(Lookup(properties, "s3.use_accelerate_endpoint"));
+  return "https://" + S3Host(region, variant);
+}
+
+bool IgnoresConfiguredUrls(const Profile& profile) {
+  return IsTrue(profile.ReadSetting("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+                                    "ignore_configured_endpoint_urls"));
 }
 
 bool IsHostAndPort(std::string host) {
@@ -138,31 +161,28 @@ std::string Endpoint::PathOf(std::string_view key) const {
 }
 
 absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settings& parameters,
-                                         const Settings& environment,
-                                         const std::string& profile_region,
-                                         const std::string& profile_url) {
+                                         const Profile& profile) {
+  const Settings& environment = profile.environment();
   if (!IsBucketName(bucket)) {
     return absl::InvalidArgumentError(
-        "a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and "
+        "a bucket name has 3 to 255 letters, digits, dots, hyphens and underscores, and begins and "
         "ends with a letter or digit");
   }
   if (absl::Status checked = CheckParameters(parameters); !checked.ok()) return checked;
 
   Choice region = Choose(parameters, "region", environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
-  if (region.value.empty()) region = {"the region of the profile", profile_region};
+  if (region.value.empty()) region = {"the region of the profile", profile.ReadRegion()};
   if (region.value.empty()) region.value = "us-east-1";
   if (region.value.size() > 63 || !IsAlphanumericOr("-_", region.value))
     return absl::InvalidArgumentError(region.source + " is not a valid region name");
 
-  Choice url =
-      Choose(parameters, "endpoint", environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-  bool is_custom = !url.value.empty();
-  // Released versions ignore it, so using it by default would redirect their targets.
-  if (url.value == "profile") url = {"the profile's endpoint_url", profile_url};
-  if (!is_custom) {
-    url.value = absl::StrCat("https://s3.", region.value, ".amazonaws.com",
-                             region.value.starts_with("cn-") ? ".cn" : "");
-  }
+  const bool ignores_urls = IgnoresConfiguredUrls(profile);
+  Choice url = Choose(parameters, "endpoint", ignores_urls ? Settings() : environment,
+                      {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  const bool is_custom = !url.value.empty();
+  const Choice of_profile = profile.ReadEndpoint("s3");
+  if (url.value == "profile") url = of_profile;
+  if (!is_custom) url.value = DefaultS3Url(region.value, profile);
   absl::StatusOr<Endpoint> endpoint = ParseUrl(url);
   if (!endpoint.ok()) return endpoint;
   endpoint->region = region.value;
@@ -171,14 +191,16 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   absl::StatusOr<Settings> encryption = EncryptionHeaders(parameters);
   if (!encryption.ok()) return encryption.status();
   endpoint->encryption = *encryption;
-  if (!is_custom && !profile_url.empty())
-    endpoint->advice =
-        "; to use the profile's endpoint_url instead of AWS, add endpoint=profile to "
-        "--backup-target";
+  endpoint->ca_file = profile.ReadSetting("AWS_CA_BUNDLE", "ca_bundle");
+  // Earlier releases ignore it, so using it would silently redirect their targets.
+  if (!is_custom && !ignores_urls && !of_profile.value.empty()) {
+    endpoint->refusal = absl::FailedPreconditionError(
+        absl::StrCat("AWS's tools would use ", of_profile.source,
+                     ": add endpoint=profile to --backup-target, or endpoint=", url.value));
+  }
 
-  // A wildcard certificate does not cover a bucket name with dots.
   std::string addressing = Lookup(parameters, "addressing");
-  if (addressing.empty() ? is_custom || absl::StrContains(bucket, '.') : addressing == "path") {
+  if (addressing.empty() ? is_custom || !FitsInHostName(bucket) : addressing == "path") {
     absl::StrAppend(&endpoint->path, "/", bucket);
   } else if (IsIpAddress(endpoint->host)) {
     return absl::InvalidArgumentError(
@@ -186,6 +208,16 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   } else {
     endpoint->host = absl::StrCat(bucket, ".", endpoint->host);
   }
+  return endpoint;
+}
+
+absl::StatusOr<Endpoint> ResolveSts(const Endpoint& bucket, const Profile& profile) {
+  Choice url = Choose({}, "", profile.environment(), {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
+  if (url.value.empty()) url = profile.ReadEndpoint("sts");
+  if (url.value.empty() || IgnoresConfiguredUrls(profile))
+    url.value = "https://" + StsHost(bucket.region, ReadVariant(profile));
+  absl::StatusOr<Endpoint> endpoint = ParseUrl(url);
+  if (endpoint.ok()) endpoint->region = bucket.region;
   return endpoint;
 }
 

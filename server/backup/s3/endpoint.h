@@ -17,7 +17,9 @@ struct Endpoint {
   std::string proxy;         // A URL, or empty.
   Settings encryption = {};  // Headers of the requests that begin an object.
   bool uses_instance_credentials = false;
-  std::string advice = {};  // Ends the message of each error.
+  std::string ca_file = {};  // Empty: the system's certificates.
+  // Of each request. A store with such a target still starts, and serves its clients.
+  absl::Status refusal = {};
 
   // The encoded path of an object; of the bucket if `key` is empty.
   std::string PathOf(std::string_view key) const;
@@ -26,9 +28,9 @@ struct Endpoint {
 // Applies the defaults to the parameters of a bucket. INVALID_ARGUMENT names the parameter or the
 // variable, but never repeats its value, which may contain a password.
 absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settings& parameters,
-                                         const Settings& environment,
-                                         const std::string& profile_region,
-                                         const std::string& profile_url = "");
+                                         const Profile& profile);
+// The endpoint of STS for the roles of a bucket. INVALID_ARGUMENT as above.
+absl::StatusOr<Endpoint> ResolveSts(const Endpoint& bucket, const Profile& profile);
 
 // The canonical form of Signature Version 4: sorted, encoded, and with '=' after every name.
 // libcurl 7.88 signs the path and the query as they are, so they must be sent in that form.

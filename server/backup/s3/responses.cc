@@ -1,9 +1,13 @@
 #include "server/backup/s3/responses.h"
 
+#include <google/protobuf/struct.pb.h>
+#include <google/protobuf/util/json_util.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -24,13 +28,21 @@ Outcome Malformed(const std::string& expected) {
 Outcome ErrorOf(int http_status, const XmlElement& error) {
   std::string code = error.TextOf("Code");
   std::string message = error.TextOf("Message");
-  // These messages may quote credentials in a form that redaction would miss.
-  if (code == "InvalidAccessKeyId") message = "the access key ID is unknown";
-  if (code == "SignatureDoesNotMatch") message = "check the secret access key";
-  if (code == "InvalidToken") message = "the session token is not valid";
-  if (code == "ExpiredToken") message = "the session token has expired";
-  if (code == "InvalidObjectState") message = "it is archived; restore it in the bucket first";
+  // The further lines of such a message quote the request, with its session token.
+  if (code == "SignatureDoesNotMatch") message.resize(std::min(message.size(), message.find('\n')));
+  if (code == "InvalidObjectState") message += " (it is archived; restore it in the bucket first)";
   return {Classify(http_status, code), http_status, code, message};
+}
+
+// Credential agents send JSON or plain text.
+Outcome ErrorOfText(const HttpResponse& response) {
+  std::string code, message(absl::StripAsciiWhitespace(response.body));
+  if (const Settings fields = ReadJsonFields(message); !fields.empty()) {
+    code = Lookup(fields, fields.contains("code") ? "code" : "Code");
+    const std::string text = Lookup(fields, fields.contains("message") ? "message" : "Message");
+    if (!text.empty()) message = text;
+  }
+  return {Classify(response.status, code), response.status, code, message};
 }
 
 Outcome ReadDocument(const HttpResponse& response, const std::string& root_name, XmlElement& root) {
@@ -65,12 +77,24 @@ Outcome Outcome::Of(absl::StatusCode status, std::string message) {
   return {status, 0, "", std::move(message)};
 }
 
+Settings ReadJsonFields(const std::string& text) {
+  google::protobuf::Struct object;
+  Settings fields;
+  if (google::protobuf::util::JsonStringToMessage(text, &object).ok()) {
+    for (const auto& field : object.fields()) fields[field.first] = field.second.string_value();
+  }
+  return fields;
+}
+
 Outcome ReadError(const HttpResponse& response) {
   const XmlElement root = ParseXml(response.body).value_or(XmlElement{});
   // STS wraps the error in another element.
   auto inner = std::ranges::find(root.children, std::string("Error"), &XmlElement::name);
   const XmlElement& error = inner != root.children.end() ? *inner : root;
-  Outcome outcome = ErrorOf(response.status, error);
+  // The HTML page of a proxy is no message either.
+  const bool is_markup =
+      !root.name.empty() || absl::StartsWith(absl::StripAsciiWhitespace(response.body), "<");
+  Outcome outcome = is_markup ? ErrorOf(response.status, error) : ErrorOfText(response);
   std::string region = error.TextOf("Region");
   if (region.empty()) region = response.bucket_region;
   bool is_redirect = response.status / 100 == 3;

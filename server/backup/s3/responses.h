@@ -1,4 +1,4 @@
-// Interprets the responses of S3. Pure.
+// Interprets the responses of S3, and the errors of STS and of credential agents. Pure.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +20,14 @@ struct Outcome {
   std::string message;  // May repeat credentials.
 
   static Outcome Of(absl::StatusCode status, std::string message);
+  static Outcome Of(const absl::Status& status) {
+    return Of(status.code(), std::string(status.message()));
+  }
   bool ok() const { return status == absl::StatusCode::kOk; }
 };
 
+// The members of a JSON object; those that are not strings are empty.
+Settings ReadJsonFields(const std::string& text);
 // The error in a response whose status is not 2xx.
 Outcome ReadError(const HttpResponse& response);
 // A short line of UTF-8 without credentials.

@@ -60,6 +60,7 @@ class Bucket final : public S3Bucket {
       : name_(std::move(name)), client_(std::move(endpoint), profile, stopping) {}
 
   std::unique_ptr<ObjectStore> Open(const std::string& prefix) override;
+  absl::Status RenewalError() const override { return client_.credentials().RenewalError(); }
 
  private:
   class Store;
@@ -92,7 +93,7 @@ class Bucket::Store final : public ObjectStore {
 
   absl::Status Create(const std::string& name, std::string_view bytes) override {
     Outcome outcome = Write(name, bytes, /*conditional=*/true);
-    if (RejectsCondition(outcome)) return CreateWithoutCondition(name, bytes);
+    if (RejectsCondition(outcome) && LacksConditions()) return CreateWithoutCondition(name, bytes);
     if (WasWritten(name, bytes, outcome)) return absl::OkStatus();
     if (outcome.http_status == kExists) outcome.status = absl::StatusCode::kAlreadyExists;
     return ToStatus("write", name, outcome);
@@ -165,6 +166,16 @@ class Bucket::Store final : public ObjectStore {
                   conditional ? Settings{{"if-none-match", "*"}} : Settings());
   }
 
+  // Many errors look like the rejection of a condition. It is one only if the server accepts a
+  // write without the condition, and also rejects it for an object that exists.
+  bool LacksConditions() {
+    const std::string probe = absl::StrCat(kProbePrefix, "CONDITION");
+    const bool lacks = Write(probe, "", /*conditional=*/false).ok() &&
+                       RejectsCondition(Write(probe, "", /*conditional=*/true));
+    Delete({probe}).IgnoreError();
+    return lacks;
+  }
+
   // Not atomic: the look just before the write is the best that such a server allows.
   absl::Status CreateWithoutCondition(const std::string& name, std::string_view bytes) {
     absl::StatusOr<std::string> stored = Get(name, 0, kToEnd);
@@ -229,11 +240,8 @@ absl::StatusOr<std::shared_ptr<S3Bucket>> S3Bucket::Create(
     const std::string& bucket, const std::map<std::string, std::string>& parameters,
     const std::atomic<bool>* stopping) {
   KVD_CHECK(stopping != nullptr);
-  s3::Settings environment = s3::ReadEnvironment();
-  s3::Profile profile(environment, s3::Lookup(parameters, "profile"));
-  absl::StatusOr<s3::Endpoint> endpoint =
-      s3::ResolveEndpoint(bucket, parameters, environment, profile.ReadRegion(),
-                          s3::Lookup(profile.ReadProperties(), "endpoint_url"));
+  s3::Profile profile(s3::ReadEnvironment(), s3::Lookup(parameters, "profile"));
+  absl::StatusOr<s3::Endpoint> endpoint = s3::ResolveEndpoint(bucket, parameters, profile);
   if (!endpoint.ok()) return endpoint.status();
   return std::make_shared<s3::Bucket>(bucket, std::move(*endpoint), profile, stopping);
 }

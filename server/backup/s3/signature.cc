@@ -48,7 +48,7 @@ bool CanCurlSign(absl::Duration clock_offset, const std::string& path, const std
 
 Settings SignAt(absl::Time time, const Credentials& credentials, const Endpoint& endpoint,
                 const std::string& method, const std::string& path, const std::string& query,
-                Settings headers) {
+                Settings headers, const char* service) {
   std::string timestamp = absl::FormatTime("%Y%m%dT%H%M%SZ", time, absl::UTCTimeZone());
   headers["host"] = endpoint.host;
   headers["x-amz-date"] = timestamp;
@@ -62,7 +62,7 @@ Settings SignAt(absl::Time time, const Credentials& credentials, const Endpoint&
   absl::StrAppend(&canonical, "\n", names, "\n", Lookup(headers, "x-amz-content-sha256"));
 
   std::string scope =
-      absl::StrCat(timestamp.substr(0, 8), "/", endpoint.region, "/s3/aws4_request");
+      absl::StrCat(timestamp.substr(0, 8), "/", endpoint.region, "/", service, "/aws4_request");
   std::string key = "AWS4" + credentials.secret_key;
   for (absl::string_view part : absl::StrSplit(scope, '/')) key = HmacSha256(key, part);
   std::string signature = HmacSha256(

@@ -24,6 +24,6 @@ bool CanCurlSign(absl::Duration clock_offset, const std::string& path, const std
 // Requires: `headers` has x-amz-content-sha256.
 Settings SignAt(absl::Time time, const Credentials& credentials, const Endpoint& endpoint,
                 const std::string& method, const std::string& path, const std::string& query,
-                Settings headers);
+                Settings headers, const char* service = "s3");
 
 }  // namespace kvd::backup::s3

@@ -49,6 +49,14 @@ absl::StatusOr<AllowedTargets> AllowedTargets::Parse(const std::vector<std::stri
   return allowed;
 }
 
+absl::Status AllowedTargets::RenewalError() const {
+  absl::Status first;
+  for (const Entry& entry : entries_) {
+    if (entry.bucket != nullptr) first.Update(entry.bucket->RenewalError());
+  }
+  return first;
+}
+
 absl::StatusOr<std::shared_ptr<ObjectStore>> AllowedTargets::Open(const std::string& target) const {
   const std::string url = target + "/";
   std::string others;

@@ -21,6 +21,8 @@ class AllowedTargets {
   // `target` is normalised. FAILED_PRECONDITION unless it is an allowed URL or lies below one. This
   // object outlives the result.
   absl::StatusOr<std::shared_ptr<ObjectStore>> Open(const std::string& target) const;
+  // The first S3Bucket::RenewalError.
+  absl::Status RenewalError() const;
 
  private:
   struct Entry {
