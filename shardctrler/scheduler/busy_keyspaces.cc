@@ -9,11 +9,14 @@
 namespace kvd::shardctrler {
 namespace {
 
-// Whether `to` has free space, and the move keeps the replicas in as many zones.
+// Whether `to` has free space, and the move keeps the replicas in as many zones and on as many
+// hosts.
 bool MayReplace(const State& state, const ClusterLoad& load, GroupId id, StoreId from, StoreId to) {
   auto zone = [&state](StoreId store) { return state.FindStore(store)->Label("zone"); };
+  auto host = [&state](StoreId store) { return state.FindStore(store)->Host(); };
   for (const Replica& replica : state.FindGroup(id)->replicas) {
-    if (replica.store == to || (zone(to) != zone(from) && zone(to) == zone(replica.store)))
+    if (replica.store == to || (zone(to) != zone(from) && zone(to) == zone(replica.store)) ||
+        (host(to) != host(from) && host(to) == host(replica.store)))
       return false;
   }
   const StoreReport* report = load.Find(to);

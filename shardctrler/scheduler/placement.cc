@@ -36,6 +36,7 @@ Placement::Placement(const State& state, const View& view)
       copies_max_(state.settings()[Setting::kReplicaChangesAtOnce]) {
   std::vector<uint8_t> classes = ClassesOf(state, view);
   std::map<std::string, Zone> zones = {{"", 0}};
+  absl::flat_hash_map<std::string, size_t> hosts;
   auto next = classes.begin();
   for (const auto& [id, store] : state.stores()) {
     uint8_t is = *next++;
@@ -43,7 +44,10 @@ Placement::Placement(const State& state, const View& view)
     if (store.forced) forced_.insert(id);
     if (store.state == StoreState::kServing) ++staying_;
     Zone zone = zones.emplace(store.Label("zone"), static_cast<Zone>(zones.size())).first->second;
-    places_[id] = {zone, (is & kSlowStore) != 0, store.cores,
+    const size_t host = hosts.emplace(std::string(store.Host()), hosts.size()).first->second;
+    host_sizes_.resize(hosts.size());
+    if (store.state != StoreState::kGone) ++host_sizes_[host];
+    places_[id] = {zone, host, (is & kSlowStore) != 0, store.cores,
                    static_cast<int64_t>(state.group_table().On(id).size())};
     if (store.state != StoreState::kServing || (is & kDownStore) != 0) {
       leaving_.insert(id);
@@ -111,6 +115,24 @@ size_t Placement::InZone(Zone zone, const std::vector<StoreId>& stores) const {
   return count;
 }
 
+size_t Placement::OnHostOf(StoreId store, const std::vector<StoreId>& stores) const {
+  const size_t host = places_.at(store).host;
+  return static_cast<size_t>(
+      std::ranges::count(stores, host, [this](StoreId other) { return places_.at(other).host; }));
+}
+
+Placement::Crowding Placement::CrowdingOf(StoreId store, const std::vector<StoreId>& others) const {
+  return {InZone(places_.at(store).zone, others), OnHostOf(store, others)};
+}
+
+std::vector<StoreId> Placement::OnSharedHosts() const {
+  std::vector<StoreId> stores;
+  for (StoreId id : answering_) {
+    if (host_sizes_.size() > 1 && host_sizes_[places_.at(id).host] > 1) stores.push_back(id);
+  }
+  return stores;
+}
+
 double Placement::FullnessWith(StoreId store, int more) const {
   const Place& place = places_.at(store);
   return static_cast<double>(place.replicas + more) / place.cores;
@@ -129,7 +151,7 @@ StoreId Placement::Worst(const std::vector<StoreId>& stores) const {
     auto rank = [&](StoreId id) {
       const Place& place = places_.at(id);
       return std::tuple(silent_.contains(id), place.slow, InZone(place.zone, stores),
-                        FullnessWith(id, 0), id);
+                        OnHostOf(id, stores), FullnessWith(id, 0), id);
     };
     return rank(a) < rank(b);
   });
@@ -162,7 +184,9 @@ std::vector<StoreId> Placement::PlaceGroup(size_t replicas, uint64_t seed) {
       std::vector<StoreId> equal;
       for (auto it = order.find({fullness, best});
            it != order.end() && it->first == fullness && equal.size() < kCandidatesMax; ++it) {
-        if (std::ranges::count(stores, it->second) == 0) equal.push_back(it->second);
+        if (std::ranges::count(stores, it->second) == 0 &&
+            OnHostOf(it->second, stores) == OnHostOf(best, stores))
+          equal.push_back(it->second);
       }
       KeepLeastShared(stores, &equal);
       best = equal[random.Below(equal.size())];
@@ -173,22 +197,20 @@ std::vector<StoreId> Placement::PlaceGroup(size_t replicas, uint64_t seed) {
   return stores;
 }
 
-std::optional<StoreId> Placement::Best(const std::vector<StoreId>& stores) const {
-  std::optional<std::tuple<bool, size_t, bool, double, StoreId>> best;
+std::optional<StoreId> Placement::Best(const std::vector<StoreId>& stores,
+                                       const std::vector<StoreId>& excluded) const {
+  std::optional<std::tuple<bool, size_t, size_t, bool, double, StoreId>> best;
   for (const auto& [alike, order] : orders_) {
-    // Of those that are alike the first one that has none yet.
-    auto lacks = [&stores](const auto& candidate) {
-      return std::find(stores.begin(), stores.end(), candidate.second) == stores.end();
-    };
-    auto first = std::find_if(order.begin(), order.end(), lacks);
-    if (first == order.end()) continue;
-    auto free = std::find_if(first, order.end(), [&](const auto& candidate) {
-      return lacks(candidate) && !IsSaturated(candidate.second);
-    });
-    bool saturated = free == order.end();
-    auto [fullness, store] = *(saturated ? first : free);
-    std::tuple now(alike.slow, InZone(alike.zone, stores), saturated, fullness, store);
-    if (!best || now < *best) best = now;
+    const size_t in_zone = InZone(alike.zone, stores);
+    for (const auto& [fullness, store] : order) {
+      if (std::ranges::count(stores, store) + std::ranges::count(excluded, store) != 0) continue;
+      const size_t on_host = OnHostOf(store, stores);
+      const bool saturated = IsSaturated(store);
+      std::tuple now(alike.slow, in_zone, on_host, saturated, fullness, store);
+      if (!best || now < *best) best = now;
+      // The further ones are only fuller.
+      if ((on_host == 0 || host_sizes_.size() == 1) && !saturated) break;
+    }
   }
   if (!best) return std::nullopt;
   return std::get<StoreId>(*best);

@@ -55,17 +55,29 @@ class Placement {
   // replicas can be decided.
   bool HasQuorum(const Group& group) const;
 
-  // The store that should get a replica of a group that is on `stores`: none that is slow, if
-  // there is another one; in the zone with fewest of them, then not saturated, then with
-  // fewest replicas for its cores. Nothing if there is none. Takes time by the number of zones.
-  std::optional<StoreId> Best(const std::vector<StoreId>& stores) const;
+  // How many of a group's other stores are in the zone of a store, and on its host.
+  struct Crowding {
+    size_t zone = 0;
+    size_t host = 0;
+  };
+  Crowding CrowdingOf(StoreId store, const std::vector<StoreId>& others) const;
+  // The answering stores that share their host with another store. None if all share one host.
+  std::vector<StoreId> OnSharedHosts() const;
+
+  // The store that should get a replica of a group that stays on `stores`: none that is slow, if
+  // there is another one; in the zone and then on the host with fewest of them, then not
+  // saturated, then with fewest replicas for its cores. Nothing if there is none but `excluded`.
+  // Takes time by the number of zones.
+  std::optional<StoreId> Best(const std::vector<StoreId>& stores,
+                              const std::vector<StoreId>& excluded = {}) const;
   // Chooses and counts the stores of a new group. Of equally good stores, it prefers those that
   // share the fewest groups with its other stores, and then `seed` decides. A store then shares its
   // groups with many others, and all of them send copies when it is lost. Requires: `replicas`
   // stores are usable.
   std::vector<StoreId> PlaceGroup(size_t replicas, uint64_t seed);
   // Of the stores that a group is on the one that it can best do without: one that is silent, else
-  // slow, else in the zone with most of them, else the fullest. Requires: there is one.
+  // slow, else in the zone and on the host with most of them, else the fullest. Requires: there is
+  // one.
   StoreId Worst(const std::vector<StoreId>& stores) const;
   void Add(StoreId store) { Count(store, +1); }
   void Remove(StoreId store) { Count(store, -1); }
@@ -89,6 +101,7 @@ class Placement {
   using Zone = uint32_t;
   struct Place {
     Zone zone = 0;
+    size_t host = 0;  // an index of `host_sizes_`
     bool slow = false;
     uint32_t cores = 1;
     int64_t replicas = 0;
@@ -105,11 +118,13 @@ class Placement {
   void Count(StoreId store, int more);
   // Stores that name no zone share none.
   size_t InZone(Zone zone, const std::vector<StoreId>& stores) const;
+  size_t OnHostOf(StoreId store, const std::vector<StoreId>& stores) const;
   // Keeps the candidates that share the fewest data groups with `stores`.
   void KeepLeastShared(const std::vector<StoreId>& stores, std::vector<StoreId>* candidates) const;
 
   const State& state_;
   absl::flat_hash_map<StoreId, Place> places_;
+  std::vector<size_t> host_sizes_;  // the number of stores on each host
   std::map<Alike, Order> orders_;
   std::set<StoreId> saturated_;
   std::set<StoreId> usable_;

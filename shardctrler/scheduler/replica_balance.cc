@@ -34,6 +34,8 @@ bool Replicas::BalanceOne(StoreId from) {
     if (!best || *best == from || placement_.IsSaturated(*best) || !HasRoomFor(id, *best)) continue;
     // A store that is chosen only because an emptier one is saturated would pass a replica on.
     if (placement_.HasEmptierSaturated(*best)) continue;
+    if (placement_.CrowdingOf(*best, others).host > placement_.CrowdingOf(from, others).host)
+      continue;
     // Else it would come back.
     if (placement_.FullnessWith(*best, 1) >= placement_.Fullness(from)) continue;
     Change(id, {*best}, {*here},

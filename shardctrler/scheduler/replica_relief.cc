@@ -60,9 +60,11 @@ bool Replicas::MoveAway(GroupId id, StoreId from, std::string reason) {
   const Group* group = state_.FindGroup(id);
   if (group == nullptr || !IsFree(id, *group) || !placement_.HasQuorum(*group)) return false;
   auto here = std::ranges::find(group->replicas, from, &Replica::store);
-  std::vector<StoreId> excluded = StoresOf(*group);
-  auto to = placement_.Best(excluded);
-  for (; to && !HasRoomFor(id, *to); to = placement_.Best(excluded)) excluded.push_back(*to);
+  std::vector<StoreId> others = StoresOf(*group), excluded = {from};
+  std::erase(others, from);
+  auto to = placement_.Best(others, excluded);
+  for (; to && !HasRoomFor(id, *to); to = placement_.Best(others, excluded))
+    excluded.push_back(*to);
   if (!to || here == group->replicas.end()) return false;
   Change(id, {*to}, {*here}, std::move(reason));
   return true;

@@ -101,10 +101,9 @@ void Replicas::KeepNeeded(const Group& group, const std::vector<StoreId>& added,
 // Replaces the replicas of stores that leave, and comes closer to the number that is wanted.
 void Replicas::RepairOne(GroupId id, const Group& group) {
   std::vector<Replica> leaving;
-  std::vector<StoreId> stores = StoresOf(group);
-  for (const Replica& r : group.replicas) {
-    if (placement_.IsLeaving(r.store)) leaving.push_back(r);
-  }
+  std::vector<StoreId> stores;  // that stay
+  for (const Replica& r : group.replicas)
+    placement_.IsLeaving(r.store) ? leaving.push_back(r) : stores.push_back(r.store);
   size_t wanted = VotersWanted(id, placement_.staying());
   size_t left = group.replicas.size() - leaving.size();
   std::vector<StoreId> added;

@@ -52,6 +52,9 @@ class Replicas {
   // False if the group cannot change now, or no other store has room.
   bool MoveAway(GroupId id, StoreId from, std::string reason);
   bool HasRoomFor(GroupId group, StoreId store) const;
+  // replica_spread.cc
+  void SpreadOverHosts();
+  void SpreadOne(GroupId id, StoreId from);
   // replica_balance.cc
   void BalanceStores();
   bool BalanceOne(StoreId from);

@@ -11,7 +11,10 @@ std::vector<Operation> Replicas::Run() {
   ReplaceStragglers();
   RelieveStores();
   CreateGroups();
-  if (state_.settings()[Setting::kAutoBalance] != 0) BalanceStores();
+  if (state_.settings()[Setting::kAutoBalance] != 0) {
+    SpreadOverHosts();
+    BalanceStores();
+  }
   return std::move(operations_);
 }
 

@@ -14,6 +14,11 @@ std::map<std::string, std::string> Store::AllLabels() const {
   return all;
 }
 
+std::string_view Store::Host() const {
+  const std::string& label = Label("host");
+  return label.empty() ? std::string_view(address).substr(0, address.rfind(':')) : label;
+}
+
 const std::string& Store::Label(const std::string& name) const {
   static const std::string none;
   if (auto set = set_labels.find(name); set != set_labels.end()) return set->second;

@@ -36,6 +36,8 @@ struct Store {
   std::map<std::string, std::string> AllLabels() const;
   // One of them; empty: none.
   const std::string& Label(const std::string& name) const;
+  // The machine: the label "host", or else the address without its port.
+  std::string_view Host() const;
 
   bool operator==(const Store&) const = default;
 };

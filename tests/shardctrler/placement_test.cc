@@ -9,7 +9,65 @@
 namespace kvd::shardctrler {
 namespace {
 
-class PlacementTest : public ObedientCluster {};
+class PlacementTest : public ObedientCluster {
+ protected:
+  static JoiningStore On(uint64_t n, const std::string& host, uint32_t cores = 1) {
+    JoiningStore store = StoreNumber(n, "", cores);
+    store.labels["host"] = host;
+    return store;
+  }
+
+  void Label(uint64_t store, const std::string& host) {
+    Command command;
+    command.kind = CommandKind::kSetLabel;
+    command.store = StoreId(store);
+    command.name = "host";
+    command.text = host;
+    Do(command);
+  }
+
+  void ExpectEachHostDispensable() const {
+    for (const auto& [id, group] : state().groups()) {
+      std::map<std::string_view, size_t> counts;
+      for (const Replica& replica : group.replicas)
+        ++counts[state().FindStore(replica.store)->Host()];
+      for (const auto& [host, count] : counts)
+        EXPECT_LT(2 * count, group.replicas.size()) << "group " << id.value() << " on " << host;
+    }
+  }
+};
+
+TEST_F(PlacementTest, GrowthBalanceAndRepairKeepReplicasOnSeparateHosts) {
+  Label(1, "a");
+  Join({On(2, "b"), On(3, "c")});
+  Settle();
+  Join({On(4, "a", 8), On(5, "b", 8), On(6, "c")});
+  Settle();
+  ExpectEachHostDispensable();
+  for (uint64_t store : {4, 2}) {
+    Do(SetCommand("auto-balance", 0));
+    Drain(store);
+    Settle();
+    ExpectEachHostDispensable();
+  }
+}
+
+TEST_F(PlacementTest, ReplicasLeaveAHostThatTurnsOutToBeShared) {
+  Join({StoreNumber(2, "", 4), StoreNumber(3, "", 4), StoreNumber(4, "", 4), StoreNumber(5)});
+  Settle();
+  for (uint64_t store : {1, 2, 3, 4, 5}) Label(store, absl::StrCat("node-", store % 3));
+  Settle();
+  EXPECT_GT(changes_, 0u);
+  ExpectEachHostDispensable();
+}
+
+TEST_F(PlacementTest, StoresWithOneAddressShareAHost) {
+  JoiningStore second = StoreNumber(2, "", 8);
+  second.address = "10.0.0.1:7490";
+  Join({second, StoreNumber(3), StoreNumber(4)});
+  Settle();
+  ExpectEachHostDispensable();
+}
 
 TEST_F(PlacementTest, ANewGroupAvoidsTheStoresOfAnotherGroup) {
   Do(SetCommand("cores-per-group", 12));
