@@ -542,3 +542,21 @@ groups:
           summary: "Store {{ $labels.store }}: A user holds at least 90 % of its share of connections, watches, leases or other objects. At the limit, it gets no further ones; other users are not affected. Look for a leak in its program, or raise --memory-mb."
           command: "kvctl top"
           runbook: "runbook.md#clientnearlimit"
+      - alert: MajorityOnOneHost
+        expr: max by (job) (kvd_trouble{trouble="majority-on-one-host"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The loss of this host would stop the groups. With auto-balance, their replicas move as soon as three hosts have stores with free space. Add stores on other hosts, or correct the stores' label host."
+          command: "kvctl store list"
+          runbook: "runbook.md#majorityononehost"
+      - alert: BackupCredentialsExpire
+        expr: max by (job, store) (kvd_trouble{trouble="backup-credentials-expire"}) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Store {{ $labels.store }}: The store's temporary credentials for S3 are still valid. When they expire, its backups and restores fail. Correct the cause that the message names; the store tries again by itself."
+          command: "kvctl backup status"
+          runbook: "runbook.md#backupcredentialsexpire"

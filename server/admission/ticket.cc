@@ -85,10 +85,11 @@ void Ticket::AwaitStreamRoom(Task task) {
   });
 }
 
-absl::Status Ticket::OpenCall(const Cost& cost) {
+absl::Status Ticket::OpenCall(const Cost& cost, bool logs_in) {
   ++connection_->usage.requests;
   connection_->usage.received_bytes += cost.bytes;
-  if (!connection_->refusal.ok()) return connection_->refusal;
+  // A login moves its connection from the share of its host to that of its user.
+  if (!connection_->refusal.ok() && !logs_in) return connection_->refusal;
   bool reserved = cost.work == WorkClass::kRenewal && HasRenewalReserve();
   absl::Status status = reserved ? absl::OkStatus() : CheckBuffers(kCallBytes + cost.bytes);
   if (status.ok()) AddBuffers(kCallBytes + cost.bytes);

@@ -27,7 +27,7 @@ class Ticket {
   RequestQueue& queue() const { return *connection_->queue; }
 
   // A call begins with one of these two. Busy if the owner is at a limit.
-  absl::Status OpenCall(const Cost& cost);
+  absl::Status OpenCall(const Cost& cost, bool logs_in = false);
   // `method` outlives the queue. Streams that can renew leases have a limit of their own.
   absl::Status OpenStream(std::string_view method, bool renews = false);
   // Instead of OpenStream, for a stream that has its own hold.

@@ -36,6 +36,12 @@ absl::Status ReadOnlyError(const std::string& action) {
                                      " is refused: this store runs with --console read-only");
 }
 
+// The connection of a refused call or a probe has no user, and would stay in the share of its host.
+HttpResponse Closing(HttpResponse response) {
+  response.close = true;
+  return response;
+}
+
 }  // namespace
 
 service::HttpLimits ConsoleHandler::Limits() {
@@ -79,9 +85,7 @@ ConsoleHandler::Result ConsoleHandler::Handle(const service::HttpRequest& reques
   if (path == "/console.css") return AssetResponse("text/css", FindAsset("console.css"));
   if (path == "/icon.svg") return AssetResponse("image/svg+xml", FindAsset("icon.svg"));
   // Probes may read until the end of the connection.
-  HttpResponse page = std::get<HttpResponse>(pages_.Handle(request, wake));
-  page.close = true;
-  return page;
+  return Closing(std::get<HttpResponse>(pages_.Handle(request, wake)));
 }
 
 ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
@@ -98,8 +102,10 @@ ConsoleHandler::Result ConsoleHandler::StartCall(const std::string& route,
                         {{"Allow", "POST"}}};
   }
   std::string owner = OwnerOf(*peer);
-  auto open = OpenCall(owner, (*method)->server_streaming());
-  if (!open.ok()) return ErrorResponse(open.status());
+  // Logins wait in a queue of their own, in which one user's wrong passwords delay no other user.
+  auto open = route == "Access/Login" ? admission::Holdings::Hold()
+                                      : OpenCall(owner, (*method)->server_streaming());
+  if (!open.ok()) return Closing(ErrorResponse(open.status()));
   auto message = ParseRequest(*method, request.body);
   if (!message.ok()) return ErrorResponse(message.status());
   if (absl::Status valid = CheckQuery(request.query, **message); !valid.ok())
@@ -115,7 +121,7 @@ ConsoleHandler::Result ConsoleHandler::StartExchange(const service::HttpRequest&
   if (!peer.ok()) return KvErrorResponse({peer.status()});
   std::string owner = OwnerOf(*peer);
   auto open = OpenCall(owner, /*stream=*/false);
-  if (!open.ok()) return KvErrorResponse({open.status()});
+  if (!open.ok()) return Closing(KvErrorResponse({open.status()}));
   KvRoute route = RouteKvRequest(request);
   if (const auto* failure = std::get_if<KvFailure>(&route)) return KvErrorResponse(*failure);
   if (read_only_ && request.method != "GET" && request.method != "HEAD")

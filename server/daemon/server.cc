@@ -142,7 +142,8 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                                  security.get(),
                                  &stalls,
                                  InstallAdmission(options, on, group_loops, holdings, &connections),
-                                 &connections};
+                                 &connections,
+                                 &backups->targets()};
   services = std::make_unique<StoreServices>(sources);
   store->on_serves = [this](bool serves) { services->SetServing(serves); };
   std::vector<grpc::Service*> all = services->all();

@@ -40,7 +40,11 @@ service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& 
   options.rebuilder = sources.rebuilder;
   options.fill_disk = [disk = sources.disk](v1::StatusResponse* out) { disk->Fill(out); };
   options.on_recovered = LogRecovered;
-  options.security = [security = sources.security] { return security->View(); };
+  options.security = [security = sources.security, targets = sources.targets] {
+    health::StoreView::Security view = security->View();
+    view.credentials_problem = std::string(targets->RenewalError().message());
+    return view;
+  };
   options.stalls = [stalls = sources.stalls, loop = sources.loop] {
     return stalls->Recent(loop->Now());
   };
@@ -60,8 +64,9 @@ StoreServices::StoreServices(const Sources& s)
     : loops_(s.loops),
       policy_(s.security->policy()),
       gate_(s.loop, policy_, &s.node->dispatcher(), &s.node->caller()),
-      access_(s.loop, &s.node->caller(), policy_, &s.node->identity(),
-              [node = s.node] { return node->token_lifetime(); }),
+      access_(
+          s.loop, &s.node->caller(), policy_, &s.node->identity(),
+          [node = s.node] { return node->token_lifetime(); }, s.connections),
       cluster_(s.loop, s.hosts, s.node, s.network->requests(), ClusterOptionsOf(s)),
       controller_(&s.node->caller()),
       bulk_(s.loop, &s.node->caller(), s.metrics),

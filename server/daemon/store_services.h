@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/host/host_set.h"
+#include "server/backup/targets/allowed_targets.h"
 #include "server/daemon/diagnostics/profiler.h"
 #include "server/daemon/disk/disk_room.h"
 #include "server/daemon/group_loops.h"
@@ -52,6 +53,7 @@ class StoreServices {
     const StallDetector* stalls;
     std::vector<admission::RequestQueue*> requests;  // of all loops
     service::ClientConnections* connections;
+    const backup::AllowedTargets* targets;
   };
   // All given outlive it.
   explicit StoreServices(const Sources& sources);

@@ -95,18 +95,23 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
   admission::LoginQueue::Attempt attempt{peer.address.substr(0, peer.address.rfind(':')),
                                          request.user(),
                                          acl::Sha256(acl::Sha256(hash) + request.password())};
-  Hash(std::move(attempt), check, [this, rules, user, caller, answer](const absl::Status& status) {
-    if (policy_.audit != nullptr)
-      policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
-    if (!status.ok()) return answer(status, nullptr);
-    v1::LoginResponse response;
-    response.set_seconds(static_cast<uint64_t>(token_lifetime_().count()));
-    // The logins of one second share a token, which bounds the tokens that a store remembers.
-    const uint64_t now_s = (policy_.rules->MillisAt(loop_->Now()) + 999) / 1000;
-    response.set_token(rules->MakeToken(*user, (now_s + response.seconds()) * 1000,
-                                        cluster_->version >= kLeaseOwnerTokenClusterVersion));
-    answer(status, &response);
-  });
+  Hash(std::move(attempt), check,
+       [this, rules, user, caller, answer, address = peer.address](const absl::Status& status) {
+         if (policy_.audit != nullptr)
+           policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
+         if (!status.ok()) return answer(status, nullptr);
+         if (rules->enabled()) {
+           const absl::Status claimed = connections_->Claim(address, HolderOfUser(user->name()));
+           if (!claimed.ok()) return answer(claimed, nullptr);
+         }
+         v1::LoginResponse response;
+         response.set_seconds(static_cast<uint64_t>(token_lifetime_().count()));
+         // The logins of one second share a token, which bounds the tokens that a store remembers.
+         const uint64_t now_s = (policy_.rules->MillisAt(loop_->Now()) + 999) / 1000;
+         response.set_token(rules->MakeToken(*user, (now_s + response.seconds()) * 1000,
+                                             cluster_->version >= kLeaseOwnerTokenClusterVersion));
+         answer(status, &response);
+       });
 }
 
 void AccessService::ShowAccess(const v1::ShowAccessRequest& request,

@@ -11,6 +11,7 @@
 #include "proto/types/cluster_identity.h"
 #include "server/admission/login_queue.h"
 #include "server/auth/password_cache.h"
+#include "server/grpc/transport/client_connections.h"
 #include "server/grpc/transport/unary.h"
 
 namespace kvd::service {
@@ -20,12 +21,14 @@ class AccessService {
   // All given outlive it.
   AccessService(Loop* loop, node::GroupCaller* caller, const GatePolicy& policy,
                 const ClusterIdentity* cluster,
-                std::function<std::chrono::seconds()> token_lifetime)
+                std::function<std::chrono::seconds()> token_lifetime,
+                ClientConnections* connections)
       : loop_(loop),
         caller_(caller),
         policy_(policy),
         cluster_(cluster),
-        token_lifetime_(std::move(token_lifetime)) {}
+        token_lifetime_(std::move(token_lifetime)),
+        connections_(connections) {}
 
   grpc::Service* service() { return &service_; }
   void Start(grpc::ServerCompletionQueue* queue, Gate* gate);
@@ -58,6 +61,7 @@ class AccessService {
   const GatePolicy policy_;
   const ClusterIdentity* const cluster_;
   const std::function<std::chrono::seconds()> token_lifetime_;
+  ClientConnections* const connections_;
   KVD_SERVICE_ACCESS service_;
   bool stopped_ = false;
   admission::LoginQueue logins_{loop_};

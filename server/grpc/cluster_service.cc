@@ -103,6 +103,7 @@ void ClusterService::Status(v1::StatusRequest*, const Answer<v1::StatusResponse>
   for (const auto& [id, store] : node_->routing().stores()) {
     if (store.gone) response.add_removed_stores(id.value());
   }
+  response.set_stopping(loop_->Now() < stop_announced_until_);
   FillGroups(response.mutable_groups());
   FillCopies(*node_, response.mutable_copies());
   *response.mutable_role() = node_->role().get();
@@ -142,6 +143,16 @@ void ClusterService::Health(v1::HealthRequest*, const Answer<v1::HealthResponse>
   if (node_->removed()) reason = "the store was removed from the cluster";
   response.set_serving(reason.empty());
   response.set_reason(reason);
+  answer(absl::OkStatus(), &response);
+}
+
+void ClusterService::AnnounceStop(v1::AnnounceStopRequest* request,
+                                  const Answer<v1::AnnounceStopResponse>& answer) {
+  constexpr uint32_t kSecondsMax = 3'600;
+  if (request->seconds() > kSecondsMax)
+    return answer(LimitError("seconds", kSecondsMax, request->seconds(), "seconds"), nullptr);
+  stop_announced_until_ = loop_->Now() + std::chrono::seconds(request->seconds());
+  v1::AnnounceStopResponse response;
   answer(absl::OkStatus(), &response);
 }
 

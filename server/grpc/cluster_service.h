@@ -57,6 +57,8 @@ class ClusterService {
   void Status(v1::StatusRequest* request, const Answer<v1::StatusResponse>& answer);
   void Members(v1::MembersRequest* request, const Answer<v1::MembersResponse>& answer);
   void Health(v1::HealthRequest* request, const Answer<v1::HealthResponse>& answer);
+  void AnnounceStop(v1::AnnounceStopRequest* request,
+                    const Answer<v1::AnnounceStopResponse>& answer);
   void Join(v1::JoinRequest* request, const Answer<v1::JoinResponse>& answer);
   // cluster_health.cc
   struct Survey;
@@ -108,6 +110,7 @@ class ClusterService {
   const MonotonicTime started_;
   KVD_SERVICE_CLUSTER service_;
   bool stopped_ = false;
+  MonotonicTime stop_announced_until_ = kLongAgo;
   struct Waiting {
     std::function<void()> stopped;
     std::unique_ptr<Timer> timer;

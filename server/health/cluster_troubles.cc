@@ -181,6 +181,35 @@ void AddStore(const ClusterView& view, StoreId id, const Store& store, std::vect
                                           id.value(), ", which is draining")));
 }
 
+// Stores that share a loopback address without a label are a trial on one machine.
+bool IsOnLoopback(const Store& store) {
+  const std::string_view host = store.Host();
+  return store.Label("host").empty() &&
+         (host.starts_with("127.") || host == "localhost" || host == "[::1]");
+}
+
+void AddHosts(const shardctrler::State& state, std::vector<Trouble>* out) {
+  std::map<std::string_view, std::vector<GroupId>> stopped;  // by the loss of a host
+  for (const auto& [id, group] : state.groups()) {
+    // A smaller group needs each of its hosts anyway.
+    if (group.state != GroupState::kServing || group.replicas.size() < 3) continue;
+    std::map<std::string_view, size_t> counts;
+    for (const shardctrler::Replica& r : group.replicas) {
+      const Store* store = state.FindStore(r.store);
+      if (store != nullptr && !IsOnLoopback(*store)) ++counts[store->Host()];
+    }
+    for (const auto& [host, count] : counts) {
+      if (!IsMajority(group.replicas.size() - count, group)) stopped[host].push_back(id);
+    }
+  }
+  for (const auto& [host, groups] : stopped) {
+    out->push_back(MakeTrouble(
+        TroubleKind::kMajorityOnOneHost, {.name = Printable(host)},
+        absl::StrCat("host ", Printable(host), " has most replicas of group ", groups[0].value(),
+                     groups.size() == 1 ? "" : absl::StrCat(" and ", groups.size() - 1, " more"))));
+  }
+}
+
 void AddUnencrypted(const ClusterView& view, std::vector<Trouble>* out) {
   bool required = view.state->settings()[Setting::kRequireEncryption] != 0;
   if (!required && std::ranges::none_of(view.encrypts, [](const auto& of) { return of.second; }))
@@ -328,6 +357,7 @@ std::vector<Trouble> TroublesOf(const ClusterView& view) {
   }
   AddCertificates(view, &out);
   AddUnencrypted(view, &out);
+  AddHosts(state, &out);
   for (const auto& entry : view.keyspaces.keyspaces()) AddKeyspace(entry, &out);
   for (const auto& entry : view.quotas.quotas()) AddQuota(entry, &out);
   if (state.identity().version < view.program_version) {

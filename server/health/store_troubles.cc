@@ -123,6 +123,9 @@ void AddSecurity(StoreId store, const StoreView::Security& view, std::vector<Tro
         "has not received the users' permissions from the controller in the last 10 s");
   if (!view.audit_problem.empty())
     add(TroubleKind::kAuditIncomplete, "has lost lines of its audit log: " + view.audit_problem);
+  if (!view.credentials_problem.empty())
+    add(TroubleKind::kBackupCredentialsExpire,
+        "cannot renew its credentials for S3: " + view.credentials_problem);
   if (view.exposed)
     add(TroubleKind::kWithoutTls, "accepts connections without TLS on a non-loopback address");
 }

@@ -61,6 +61,7 @@ struct StoreView {
     std::string certificate_problem;  // why the files on disk are not in use; empty: they are
     bool rights_unknown = false;      // clients are refused until the controller answers
     std::string audit_problem;        // why lines were lost lately; empty: none were
+    std::string credentials_problem;  // why those for S3 cannot be renewed; empty: they can
     bool exposed = false;             // accepts plain connections beyond loopback
   };
   Security security;

@@ -285,6 +285,16 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "the limit, it gets no further ones; other users are not affected. Look for a leak in its "
      "program, or raise --memory-mb.",
      "kvctl top", "5m", ""},
+    {Kind::kMajorityOnOneHost, "majority-on-one-host", kWarning, Scope::kCluster,
+     "The loss of this host would stop the groups. With auto-balance, their replicas move as soon "
+     "as three hosts have stores with free space. Add stores on other hosts, or correct the "
+     "stores' "
+     "label host.",
+     "kvctl store list", "15m", ""},
+    {Kind::kBackupCredentialsExpire, "backup-credentials-expire", kWarning, Scope::kStore,
+     "The store's temporary credentials for S3 are still valid. When they expire, its backups and "
+     "restores fail. Correct the cause that the message names; the store tries again by itself.",
+     "kvctl backup status", "0s", ""},
 }};
 
 constexpr bool InOrder() {
@@ -386,7 +396,8 @@ std::string TroubleLines(const std::vector<Trouble>& troubles) {
     // These descriptions quote keys, or errors that may contain keys and the names of users.
     bool quotes_data = false;
     for (TroubleKind kind : {TroubleKind::kRequestsFailing, TroubleKind::kStateDamaged,
-                             TroubleKind::kCollectionNeedsRepair, TroubleKind::kClientNearLimit})
+                             TroubleKind::kCollectionNeedsRepair, TroubleKind::kClientNearLimit,
+                             TroubleKind::kBackupCredentialsExpire})
       quotes_data |= t.name() == InfoOf(kind).name;
     const std::string details =
         quotes_data ? "kvctl health has the details"

@@ -78,8 +78,10 @@ enum class TroubleKind : uint8_t {
   kRestoreIncomplete,
   kCollectionNeedsRepair,
   kClientNearLimit,
+  kMajorityOnOneHost,
+  kBackupCredentialsExpire,
 };
-inline constexpr size_t kTroubleKinds = 60;
+inline constexpr size_t kTroubleKinds = 62;
 
 // What a trouble is about. The series of kvd_trouble, and so its alert, have a label for each part.
 enum class Scope : uint8_t {

@@ -96,6 +96,7 @@ TABLE = [
     ("Controller.Pin", {"name": "pin"}, ADMIN),
     ("Controller.Pin", {"backup": {"state": "FAILED"}}, ADMIN),
     ("Access.ChangeAccess Jobs.SetJobSetting Cluster.TransferLeadership Cluster.ChangeMembership "
+     "Cluster.AnnounceStop "
      "Cluster.StartVerification Cluster.GetVerification Cluster.RecoverGroup Controller.Begin "
      "Controller.Cancel Controller.SetStoreState Controller.SetSetting Controller.Scatter "
      "Controller.SetStoreLabel Controller.ChangeEtcdKeyspace Monitor.Disconnect Monitor.Profile "

@@ -2,6 +2,7 @@
 import os
 import re
 import shutil
+import subprocess
 import unittest
 
 from stores import BIN, Cluster, run, until
@@ -119,6 +120,26 @@ class CatchUp(unittest.TestCase):
         self.assertIn("store 3 does not respond", cluster.ctl("store", "can-stop", 1, code=1))
         self.assertFalse(cluster.json("store", "can-stop", 2, code=1)[0]["can_stop"])
         self.assertIn("store 9 is not in the cluster", cluster.ctl("store", "can-stop", 9, code=2))
+
+    def test_of_stores_that_reserve_their_stop_at_once_at_most_one_may_stop(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.ctl("store", "can-stop", 1, "--wait")
+        checks = {n: cluster.spawn(*cluster.kvctl(), "store", "can-stop", cluster.address(n),
+                                   "--reserve", stdout=subprocess.DEVNULL) for n in (1, 2, 3)}
+        reserved = [n for n, check in checks.items() if check.wait() == 0]
+        self.assertLessEqual(len(reserved), 1)
+        n, = reserved or [1]
+        cluster.ctl("store", "can-stop", n, "--reserve", "--wait")
+        self.assertIn(f"store {n} is about to stop",
+                      cluster.ctl("store", "can-stop", n % 3 + 1, code=1))
+
+    def test_health_names_a_host_with_a_majority(self):
+        cluster = self.enterContext(Cluster(3))
+        for n, host in enumerate("aab", 1):
+            cluster.ctl("store", "label", n, f"host={host}")
+        self.assertIn("host \"a\" has most replicas of group 1", cluster.ctl("health", code=1))
+        cluster.ctl("store", "label", 2, "host=c")
+        self.assertNotIn("majority-on-one-host", cluster.ctl("health", code=None))
 
     def test_status_shows_a_moving_shard(self):
         cluster = self.enterContext(Cluster(1, "--cores", 8))

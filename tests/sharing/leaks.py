@@ -16,6 +16,8 @@ from rpc import Caller
 # The numbers in names and IDs.
 NUMBERS = itertools.count(1)
 DAY_S = 86_400
+# Of each user.
+PASSWORD = "long enough"
 
 
 class RefusedError(Exception):
@@ -92,6 +94,13 @@ def grpc_connections(client: Client, count: int) -> None:
 def etcd_connections(client: Client, count: int) -> None:
     for _ in range(count):
         client.connect(etcd=True).call("KV.Range", key=client.key())
+
+
+def logins(client: Client, count: int) -> None:
+    for _ in range(count):
+        caller = Caller(client.stores.address(1), client.stores.certs)
+        client.callback(caller.channel.close)
+        caller.call("Access.Login", user=client.user, password=PASSWORD.encode())
 
 
 def http_connections(client: Client, count: int) -> None:
@@ -182,6 +191,7 @@ def silent_connections(client: Client, count: int) -> None:
 KINDS: dict[str, tuple[str, Create, int]] = {
     "gRPC connections": ("connections", grpc_connections, 10),
     "etcd connections": ("connections", etcd_connections, 10),
+    "connections of logins": ("connections", logins, 10),
     "HTTP connections": ("connections", http_connections, 10),
     "watch streams": ("streams", watch_streams, 200),
     "pipelines": ("request-streams", pipelines, 100),

@@ -6,11 +6,13 @@ import re
 import ssl
 import unittest
 
-from leaks import KINDS, Client, leak, silent_connections
+from leaks import KINDS, PASSWORD, Client, leak, silent_connections
 from rpc import as_user
-from stores import Cluster, until
+from stores import Cluster, run, until
 
 MEMORY_MB = 256
+# By kind of leak: the commands of kvctl that must name the limit.
+COMMANDS = {"watch streams": ["scan k", "watch k"], "pipelines": ["put k v"]}
 
 
 class Store(Cluster):
@@ -32,8 +34,10 @@ class Leaks(unittest.TestCase):
         cls.store = cls.enterClassContext(Store(1, "--memory-mb", MEMORY_MB, tls=True))
         cls.store.issue("--users", "leaky,quiet,limited")
         cls.store.ctl("role", "grant", "all", "read,write", "")
+        password = cls.store.home / "password"
+        password.write_text(PASSWORD)
         for user in ("leaky", "quiet", "limited"):
-            cls.store.ctl("user", "add", user, "--roles", "all")
+            cls.store.ctl("user", "add", user, "--roles", "all", "--new-password-file", password)
         cls.store.ctl("auth", "enable")
         cls.admin = as_user(cls.store, "admin")
         with Client(cls.store, "quiet") as quiet:
@@ -61,6 +65,10 @@ class Leaks(unittest.TestCase):
     def held(self):
         owner = self.owner()
         return {one.kind: one for one in owner.holdings} if owner else {}
+
+    def run_kvctl(self, *words):
+        kvctl = self.store.kvctl("leaky")
+        return run(kvctl[0], "--timeout-ms", 3000, *kvctl[3:], *words, code=3)
 
     def peak_mb(self):
         status = pathlib.Path(f"/proc/{self.store.processes[1].pid}/status").read_text()
@@ -91,12 +99,15 @@ class Leaks(unittest.TestCase):
                 self.assertGreater(self.rejected(), rejected)
                 self.check_reports(limit)
                 self.check_others_are_served(create)
+                for words in COMMANDS.get(kind, ()):
+                    self.assertIn(f"limit on {limit}", self.run_kvctl(*words.split()))
             until(lambda: set(self.held()) <= {"leases", "etcd-leases"})
 
     def test_connections_without_calls_do_not_lock_out_their_host(self):
         with Client(self.store, "leaky") as leaky:
             silent_connections(leaky, 900)
-            self.check_others_are_served(KINDS["HTTP connections"][1])
+            for kind in ("HTTP connections", "connections of logins"):
+                self.check_others_are_served(KINDS[kind][1])
 
     def test_each_refusal_by_a_rate_limit_is_counted(self):
         self.store.ctl("user", "set", "limited", "--requests-per-second", 1)

@@ -1,5 +1,7 @@
 #include "client/kvctl/cluster/can_stop_command.h"
 
+#include <algorithm>
+#include <random>
 #include <set>
 #include <thread>
 
@@ -34,12 +36,30 @@ std::vector<std::string> FindUnseenGroups(Context& context, uint64_t store,
   return {"no replica of these groups responds: " + absl::StrJoin(unseen, ", ")};
 }
 
-std::vector<std::string> FindObstacles(Context& context, uint64_t store) {
-  StoreAnswers answers = AskStatus(context, OrFail(context.cluster().Members()));
-  if (!answers.contains(store)) {
+struct StopWords {
+  std::string store;  // an ID or an address
+  bool wait = false;
+  bool reserve = false;
+};
+
+struct StopCheck {
+  uint64_t store = 0;
+  std::string address;
+  bool responds = false;
+  std::vector<std::string> obstacles;
+};
+
+StopCheck FindObstacles(Context& context, const std::string& name) {
+  const v1::MembersResponse members = OrFail(context.cluster().Members());
+  const auto member = std::ranges::find_if(members.stores(), [&name](const auto& one) {
+    return name == one.address() || name == absl::StrCat(one.store_id());
+  });
+  if (member == members.stores().end()) {
     throw Failure{absl::InvalidArgumentError(
-        absl::StrCat("store ", store, " is not in the cluster: see kvctl store list"))};
+        absl::StrCat("store ", Escape(name), " is not in the cluster: see kvctl store list"))};
   }
+  const uint64_t store = member->store_id();
+  StoreAnswers answers = AskStatus(context, members);
   for (const auto& [id, answer] : answers) {
     if (absl::IsPermissionDenied(answer.status()) ||
         ReasonOf(answer.status()) == ErrorReason::kRateLimited)
@@ -47,15 +67,33 @@ std::vector<std::string> FindObstacles(Context& context, uint64_t store) {
   }
   std::vector<std::string> obstacles = ObstaclesToStop(store, answers);
   bool complete = !obstacles.empty() || answers.at(store).ok();
-  return complete ? obstacles : FindUnseenGroups(context, store, answers);
+  return {store, member->address(), answers.at(store).ok(),
+          complete ? obstacles : FindUnseenGroups(context, store, answers)};
 }
 
-int CheckStop(Context& context, uint64_t store, bool wait) {
-  std::vector<std::string> obstacles = FindObstacles(context, store), shown;
-  for (; wait && !obstacles.empty(); obstacles = FindObstacles(context, store)) {
+// Of two stores that announce their stop and then check, at least one sees the other.
+StopCheck CheckAndReserve(Context& context, const StopWords& words) {
+  constexpr uint32_t kReservedSeconds = 60;
+  StopCheck check = FindObstacles(context, words.store);
+  if (!words.reserve || !check.obstacles.empty() || !check.responds) return check;
+  OrFail(context.cluster().AnnounceStop(check.address, kReservedSeconds));
+  check = FindObstacles(context, words.store);
+  if (check.obstacles.empty()) return check;
+  OrFail(context.cluster().AnnounceStop(check.address, 0));
+  // If both have seen each other, their next attempts should not meet again.
+  std::this_thread::sleep_for(std::chrono::milliseconds(std::random_device()() % 500));
+  return check;
+}
+
+int CheckStop(Context& context, const StopWords& words) {
+  StopCheck check = CheckAndReserve(context, words);
+  const std::vector<std::string>& obstacles = check.obstacles;
+  const uint64_t store = check.store;
+  for (std::vector<std::string> shown; words.wait && !obstacles.empty();) {
     if (std::exchange(shown, obstacles) != obstacles)
       std::cerr << "kvctl: waiting: " << obstacles.front() << "\n";
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
+    check = CheckAndReserve(context, words);
   }
   if (context.json()) {
     std::cout << "{\"can_stop\": " << (obstacles.empty() ? "true" : "false")
@@ -72,14 +110,16 @@ int CheckStop(Context& context, uint64_t store, bool wait) {
 }  // namespace
 
 void AddCanStopCommand(CLI::App* store, Context& context, int* exit_code) {
-  auto id = std::make_shared<uint64_t>();
-  auto wait = std::make_shared<bool>();
+  auto words = std::make_shared<StopWords>();
   CLI::App* command = store->add_subcommand(
       "can-stop", "Check that all groups stay available without a store; exit code 1 if not");
-  command->add_option("store", *id, "Store id, as kvctl status shows it")->required();
-  command->add_flag("--wait", *wait, "Wait until the store can be stopped, without a time limit");
-  command->callback(
-      [&context, id, wait, exit_code] { *exit_code = CheckStop(context, *id, *wait); });
+  command->add_option("store", words->store, "Store id or address, as kvctl status shows it")
+      ->required();
+  command->add_flag("--wait", words->wait,
+                    "Wait until the store can be stopped, without a time limit");
+  command->add_flag("--reserve", words->reserve,
+                    "If it can, let the checks of other stores count it as stopped for a minute");
+  command->callback([&context, words, exit_code] { *exit_code = CheckStop(context, *words); });
 }
 
 }  // namespace kvd::kvctl

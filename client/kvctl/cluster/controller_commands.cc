@@ -20,7 +20,7 @@ void AddLabelCommand(CLI::App* store, Context& context) {
   auto id = std::make_shared<uint64_t>();
   auto label = std::make_shared<std::string>();
   CLI::App* command = store->add_subcommand(
-      "label", "Set a store's label, overriding its flags; replicas are spread by the label zone");
+      "label", "Set a store's label, overriding its flags; replicas are spread by zone and host");
   command->add_option("store", *id, "Store id, as store list shows it")->required();
   command->add_option("label", *label, "name=value; an empty value removes the label")->required();
   command->callback([&context, id, label] {

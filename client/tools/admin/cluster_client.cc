@@ -26,6 +26,12 @@ std::chrono::milliseconds ClusterClient::ShortTimeout() const {
   return std::min<std::chrono::milliseconds>(deadline_, std::chrono::seconds(3));
 }
 
+absl::Status ClusterClient::AnnounceStop(const std::string& address, uint32_t seconds) {
+  v1::AnnounceStopRequest request;
+  request.set_seconds(seconds);
+  return CallAt(address, ShortTimeout(), &v1::Cluster::Stub::AnnounceStop, request).status();
+}
+
 absl::StatusOr<v1::StatusResponse> ClusterClient::StatusOf(const std::string& address) {
   return CallAt(address, ShortTimeout(), &v1::Cluster::Stub::Status, v1::StatusRequest());
 }

@@ -25,6 +25,7 @@ class ClusterClient {
 
   // Of the store at exactly this address.
   absl::StatusOr<v1::StatusResponse> StatusOf(const std::string& address);
+  absl::Status AnnounceStop(const std::string& address, uint32_t seconds);
   absl::StatusOr<v1::MembersResponse> Members();
   // A group as its leader knows it, or, without one, whoever has a replica; 0: the one that has the
   // first key.

@@ -21,6 +21,7 @@ class StoreBackups : public backup::Environment {
   absl::StatusOr<backup::Archive> OpenTarget(const std::string& target) override;
   Worker* worker(size_t index) override;
   void Warn(const std::string& message) override;
+  const backup::AllowedTargets& targets() const { return *targets_; }
 
   // Interrupts the requests to targets, and waits for the workers. Off the loop, after the node has
   // stopped and before the databases are closed.

@@ -127,8 +127,8 @@ void AddResourceFlags(CLI::App& app, ServerOptions& o) {
                  "NAME=PATH of a program that jobs may run as pipe:NAME; may be repeated. The name "
                  "python3 also enables Python jobs");
   app.add_option("--label", o.labels,
-                 "NAME=VALUE of a store label; may be repeated. If there are several zones, a "
-                 "group's replicas are never all in one");
+                 "NAME=VALUE of a store label; may be repeated. A group's replicas are spread "
+                 "by the labels zone and host");
 }
 
 void AddBackupFlags(CLI::App& app, ServerOptions& o) {

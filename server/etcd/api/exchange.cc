@@ -1,4 +1,5 @@
 // Admission, permissions and the end of one call.
+#include "etcd/auth.pb.h"
 #include "proto/foundation/base/budget.h"
 #include "server/auth/rules.h"
 #include "server/etcd/api/api.h"
@@ -13,9 +14,10 @@ void Exchange::Receive(MessagePtr request) {
   if (ticket_ == nullptr || handler_ == nullptr) return Start();
   received_at_ = api().client().loop()->Now();
   summary_ = Summarize(*request_);
-  if (const absl::Status& refusal = ticket_->connection().refusal; !refusal.ok())
+  const bool logs_in = request_->GetDescriptor() == etcdserverpb::AuthenticateRequest::descriptor();
+  if (const absl::Status& refusal = ticket_->connection().refusal; !refusal.ok() && !logs_in)
     return End(Exhausted(refusal.message()));
-  if (!ticket_->OpenCall(summary_.cost).ok()) {
+  if (!ticket_->OpenCall(summary_.cost, logs_in).ok()) {
     request_.reset(request_->New());
     return ticket_->queue().refusals().Add(summary_.cost.bytes, [self = shared_from_this()] {
       self->End(Exhausted("too many requests"));

@@ -88,7 +88,8 @@ absl::Status ClientConnections::Claim(const std::string& address, const std::str
   if (!holder.empty()) {
     absl::StatusOr<admission::Holdings::Hold> hold = holdings_->Take(Held::kConnections, holder);
     if (!hold.ok()) {
-      if (!entry.refused_at) entry.refused_at = Clock::now();
+      // A connection of a host may still log in.
+      if (!entry.refused_at && !of_host) entry.refused_at = Clock::now();
       MarkSurplus(found);
       return hold.status();
     }

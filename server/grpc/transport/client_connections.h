@@ -29,6 +29,7 @@ class ClientConnections {
   bool Add(int fd);
   // As QueueOptions::claim. The connection of another store has no holder.
   absl::Status Claim(const std::string& address, const std::string& holder);
+  admission::Holdings& holdings() const { return *holdings_; }
 
  private:
   using Clock = std::chrono::steady_clock;

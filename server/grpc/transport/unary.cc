@@ -3,6 +3,7 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 
 #include "absl/strings/str_cat.h"
+#include "kvd/v1/access.pb.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/types/error.h"
 #include "server/admission/ticket.h"
@@ -121,7 +122,8 @@ void UnaryCall::Enqueue() {
   peer_.ticket = &ticket;
   admission::Cost cost = method_->handler.cost(*request_);
   reads_values_ = cost.reads_values;
-  absl::Status opened = ticket.OpenCall(cost);
+  absl::Status opened =
+      ticket.OpenCall(cost, request_->GetDescriptor() == v1::LoginRequest::descriptor());
   if (opened.ok()) return ticket.Admit(cost, [this] { Begin(); });
   // A delayed refusal would keep a surplus connection in memory.
   if (!ticket.connection().refusal.ok()) return Fail(ToGrpc(opened));

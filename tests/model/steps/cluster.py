@@ -85,6 +85,16 @@ def can_stop(world, store):
         world.kvctl("store", "can-stop", store, codes=[1])
 
 
+@step("Cluster.AnnounceStop", 0.3, store=STORES)
+def reserve_and_restart(world, store):
+    """A reservation ends with the store's process."""
+    if world.model.stopped == 0:
+        world.kvctl("store", "can-stop", store, "--wait", "--reserve")
+        world.kvctl("store", "can-stop", store % 3 + 1, codes=[1])
+        stop_store(world, store, "TERM", stays_down=False)
+        world.kvctl("store", "can-stop", store % 3 + 1, "--wait")
+
+
 @step("Kv.Put", store=STORES, seconds=[0.7, 1.6], key=KEYS)
 def pause_store(world, store, seconds, key):
     restart_stopped_store(world)

@@ -17,6 +17,7 @@ const char* DefectOf(const v1::ReplicaStatus& voter, const v1::GroupStatus& lead
   if (answer == answers.end()) return "was removed";
   if (!answer->second.ok()) return "does not respond";
   const v1::StatusResponse& status = *answer->second;
+  if (status.stopping()) return "is about to stop";
   auto own = std::ranges::find(status.groups(), leader.group_id(), &v1::GroupStatus::group_id);
   if (own == status.groups().end() || own->replica_id() != voter.replica_id())
     return "has lost its replica";
