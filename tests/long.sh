@@ -4,7 +4,7 @@
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
-#                 [standby] [minio] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
+#                 [standby] [minio] [aws] [mixed] [arm64] [differential] [robustness] [clients] [patroni] [kubernetes]
 #                 [go] [tuples] [slow]
 #
 #   slow      the CTest tests in tests/slow_tests.txt
@@ -28,6 +28,7 @@
 #   sql       20,000 random queries equal PostgreSQL's results, and TPC-H DuckDB's; joins with a frequent key
 #   backup    a cluster under load and faults is destroyed, and restored from rclone's S3 server; at most 60 s are lost
 #   minio     a schedule's retention and a restore in a versioned bucket of MinIO
+#   aws       the identity and the endpoints of 2,000 generated configurations are those of botocore
 #   endurance a cluster with 2 GB restarts, replaces a disk, grows and drains under load, and loses no write; an hour of churn
 #
 # of other builds:
@@ -47,7 +48,7 @@
 #   clients       npm's etcd3, etcdctl check, and automatic compaction by revision
 #   patroni       a fail-over of PostgreSQL while a store is down
 #   kubernetes    Kubernetes' API server and controllers keep their state in three stores, and survive a promotion; its scheduler
-#                 spreads kvd's pods
+#                 spreads kvd's pods; the Helm chart is installed, rolled out, resized and upgraded under writes
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
@@ -70,7 +71,8 @@ step_jobs() {
 }
 step_python() { KVD_FAULT_ROUNDS=10 tests/python/current_packages.sh; }
 step_go() {
-  KVD_FAULT_ROUNDS=10 /usr/bin/python3 -B -m pytest tests/go/go_faults_test.py && tests/go/debian13.sh
+  KVD_FAULT_ROUNDS=10 /usr/bin/python3 -B -m pytest tests/go/go_faults_test.py && tests/go/debian13.sh &&
+    tests/go/fresh_module.sh
 }
 step_tuples() { deploy/install-packages.sh node && tests/python/tuple_differential.sh; }
 step_sql() {
@@ -150,12 +152,22 @@ step_patroni() { deploy/install-packages.sh patroni && tests/etcd/run.sh patroni
 step_kubernetes() {
   local home=$PWD/.build/kubernetes
   local PATH=$PATH:$home/bin
-  command -v kube-apiserver >/dev/null || micromamba create -qy -p "$home" -c conda-forge kubernetes-server=1.34 ||
-    { echo "$0: put kube-apiserver and kube-controller-manager, or micromamba, on the PATH" >&2; return 1; }
+  type kube-apiserver kubectl helm >/dev/null 2>&1 ||
+    micromamba create -qy -p "$home" -c conda-forge kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm ||
+    { echo "$0: put Kubernetes' servers, kubectl and helm, or micromamba, on the PATH" >&2; return 1; }
+  helm template kvd deploy/helm | diff - deploy/kubernetes/kvd.yaml || return
   deploy/install-packages.sh machines && tests/etcd/run.sh kubernetes && tests/etcd/run.sh scheduler &&
     KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/standby:tests/etcd:tests/operations:tests/released \
-      /usr/bin/python3 -B -m unittest -v kubernetes_failover_test
+      /usr/bin/python3 -B -m unittest -v kubernetes_failover_test &&
+    KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/etcd:tests/operations:tests/released \
+      /usr/bin/python3 -B tests/kubernetes/deployment_test.py
+}
+# Debian 12's botocore knows neither configured endpoints nor the newer partitions.
+step_aws() {
+  local home=$PWD/.build/botocore
+  [ -x "$home/bin/python" ] || micromamba create -qy -p "$home" -c conda-forge botocore || return
+  KVD_BACKUP_TESTS=$bin/backup/backup_tests "$home/bin/python" -B tests/backup/botocore_test.py
 }
 
-run_steps "" "slow seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python go tuples sql backup minio
+run_steps "" "slow seeds worlds standby jobs cores mutants nemesis kills places fuzz scale manual fetch model python go tuples sql backup minio aws
   endurance released release container debian13 current mixed arm64 differential robustness clients patroni kubernetes" "$@"

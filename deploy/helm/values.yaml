@@ -9,6 +9,8 @@ storage: 20Gi
 storageClass: ""
 cpu: 2
 memory: 4Gi
+# How long a pod may wait until its store can stop safely. Then it stops regardless.
+stopTimeoutSeconds: 2592000
 # Further flags of kvd.
 flags: []
 # Additions to the pods, in the syntax of Kubernetes: for example, the credentials and keys of backups.

@@ -3,3 +3,6 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - kvd.yaml
+# The image in your registry:
+# images:
+#   - {name: kvd, newName: REGISTRY/kvd}

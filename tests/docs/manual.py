@@ -76,7 +76,7 @@ def use_and_purge(machines):
 
 def start_pod(machines, name, pod, container):
     """Runs the container's command as Kubernetes would. Gives the beginning of `kubectl exec`."""
-    variables = {"POD": pod, "NAMESPACE": "default"}
+    variables = {"POD": pod, "NAMESPACE": "default", "NODE": name}
 
     def expand(text):
         return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)

@@ -60,7 +60,7 @@ class Kubernetes(contextlib.ExitStack):
             ",".join(urls(self.stores)), *self.overrides, *flags)
         until(lambda: self.status("GET", "/readyz") == 200, SECONDS)
 
-    def start_controllers(self):
+    def start_controllers(self, controllers="deployment,replicaset"):
         (self.home / "kubeconfig").write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "test",
             "clusters": [{"name": "test", "cluster": {
@@ -70,7 +70,19 @@ class Kubernetes(contextlib.ExitStack):
         self.spawn("kube-controller-manager", "--kubeconfig", self.home / "kubeconfig",
                    "--secure-port=0", "--leader-elect-renew-deadline=40s",
                    "--leader-elect-lease-duration=60s",
-                   "--controllers=deployment,replicaset,serviceaccount,garbagecollector")
+                   f"--controllers={controllers},serviceaccount,garbagecollector")
+
+    def start_scheduler(self):
+        self.spawn("kube-scheduler", "--kubeconfig", self.home / "kubeconfig", "--secure-port=0",
+                   "--leader-elect=false")
+
+    def add_node(self, name, *taints):
+        resources = {"cpu": "64", "memory": "256Gi", "pods": "100"}
+        self.call("POST", "/api/v1/nodes", {
+            "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
+            "status": {"capacity": resources, "allocatable": resources}})
+        # This also removes the taint of a node that is not ready.
+        self.call("PATCH", f"/api/v1/nodes/{name}", {"spec": {"taints": list(taints)}})
 
     def open(self, method, path, body=None):
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"

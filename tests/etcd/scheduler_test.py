@@ -14,14 +14,6 @@ TEMPLATE, = (one["spec"]["template"] for one in
 
 
 class Scheduler(unittest.TestCase):
-    def add_node(self, name, *taints):
-        resources = {"cpu": "64", "memory": "256Gi", "pods": "100"}
-        self.api.call("POST", "/api/v1/nodes", {
-            "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
-            "status": {"capacity": resources, "allocatable": resources}})
-        # This also removes the taint of a node that is not ready.
-        self.api.call("PATCH", f"/api/v1/nodes/{name}", {"spec": {"taints": list(taints)}})
-
     def add_pods(self, numbers):
         for n in numbers:
             spec = {**TEMPLATE["spec"], "volumes": [*TEMPLATE["spec"]["volumes"],
@@ -40,16 +32,15 @@ class Scheduler(unittest.TestCase):
         self.api = self.enterContext(Kubernetes(self.enterContext(cluster.Stores(1))))
         self.api.start_server()
         self.api.start_controllers()
-        self.add_node("worker-1")
-        self.add_node("worker-2")
-        self.api.spawn("kube-scheduler", "--kubeconfig", self.api.home / "kubeconfig",
-                       "--secure-port=0", "--leader-elect=false")
+        self.api.add_node("worker-1")
+        self.api.add_node("worker-2")
+        self.api.start_scheduler()
         self.add_pods(range(3))
         self.assertEqual(self.nodes_of_pods(), ["none", "worker-1", "worker-2"])
 
-        self.add_node("control", {"key": "node-role.kubernetes.io/control-plane",
-                                  "effect": "NoSchedule"})
-        self.add_node("worker-3")
+        self.api.add_node("control", {"key": "node-role.kubernetes.io/control-plane",
+                                      "effect": "NoSchedule"})
+        self.api.add_node("worker-3")
         until(lambda: self.nodes_of_pods() == ["worker-1", "worker-2", "worker-3"], SECONDS)
         self.add_pods(range(3, 5))
         nodes = self.nodes_of_pods()

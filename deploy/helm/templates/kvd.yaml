@@ -37,6 +37,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # The time for which the hook preStop may wait.
+      terminationGracePeriodSeconds: {{ int64 .Values.stopTimeoutSeconds }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 748
@@ -63,6 +65,7 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: DOMAIN, value: "{{ .Release.Name }}.$(NAMESPACE).svc"}
             - {name: SEEDS, value: "{{ .Release.Name }}-0.$(DOMAIN):7480,{{ .Release.Name }}-1.$(DOMAIN):7480,{{ .Release.Name }}-2.$(DOMAIN):7480"}
             - {name: KVCTL_CONNECT, value: "$(SEEDS)"}
@@ -81,11 +84,15 @@ spec:
             - |
               trap exit TERM
               until [ -e store/KVD ] || kvctl --timeout-ms 2000 store list >/dev/null; do
-                echo "waiting for the cluster; to found it, run in the first pod: kvd --found --data-dir store"
+                echo "waiting for the cluster; to create it, run in the first pod: kvd --init --data-dir store"
+                touch /var/tmp/waiting
                 sleep 2
               done
               flock store/LOCK true 2>/dev/null
-              exec kvd "$@"
+              rm -f /var/tmp/waiting /var/tmp/stop-now
+              # A label has at most 63 bytes.
+              [ ${#NODE} -le 63 ] || NODE=$(echo "$NODE" | md5sum | cut -c-32)
+              exec kvd --label "host=$NODE" "$@"
             - kvd
           workingDir: /var/lib/kvd
           args:
@@ -101,17 +108,51 @@ spec:
           ports:
             - {name: grpc, containerPort: 7480}
             - {name: https, containerPort: 7481}
+          # The StatefulSet's controller deletes pods without regard to the others, so each store waits until
+          # its groups can do without it. Exit code 2: the store was removed, or the image is older than 0.5.0.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    unresolved=0
+                    while [ -e store/KVD ] && [ ! -e /var/tmp/stop-now ]; do
+                      output=$(kvctl store can-stop --reserve "$POD.$DOMAIN:7480" 2>&1)
+                      case $? in 0 | 2) break ;; esac
+                      echo "$output" >/proc/1/fd/1
+                      # The service is deleted when the whole installation is.
+                      if getent hosts "$DOMAIN" >/dev/null; then unresolved=0; else unresolved=$((unresolved + 1)); fi
+                      [ $unresolved -lt 5 ] || break
+                      sleep 3
+                    done
+          # A pod that waits for the cluster passes all probes. Otherwise a rollout that corrects the first
+          # installation would end at that pod.
           startupProbe:
-            tcpSocket: {port: https}
+            exec:
+              command: [bash, -c, "[ -e /var/tmp/waiting ] || </dev/tcp/127.0.0.1/7481"]
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 1800
+            terminationGracePeriodSeconds: 30
           # A rollout stops the next store only after this one has caught up.
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: https, path: /readyz}
+            exec:
+              command:
+                - sh
+                - -c
+                - |
+                  [ -e /var/tmp/waiting ] || printf 'GET /readyz HTTP/1.0\r\n\r\n' |
+                    openssl s_client -quiet -connect 127.0.0.1:7481 2>/dev/null | grep -q '^HTTP/1.. 200'
             periodSeconds: 2
+            timeoutSeconds: 5
           # Not /healthz: a restart does not help a store whose groups have no leader.
           livenessProbe:
-            tcpSocket: {port: https}
+            exec:
+              command: [bash, -c, "[ -e /var/tmp/waiting ] || </dev/tcp/127.0.0.1/7481"]
+            timeoutSeconds: 5
+            terminationGracePeriodSeconds: 30
           resources:
             limits: {cpu: "{{ .Values.cpu }}", memory: "{{ .Values.memory }}"}
           securityContext:
