@@ -101,8 +101,11 @@ void AccessService::Login(const Peer& peer, const v1::LoginRequest& request,
            policy_.audit->Add(caller, {.action = "CheckPassword"}, "", status);
          if (!status.ok()) return answer(status, nullptr);
          if (rules->enabled()) {
-           const absl::Status claimed = connections_->Claim(address, HolderOfUser(user->name()));
-           if (!claimed.ok()) return answer(claimed, nullptr);
+           const std::string holder = HolderOfUser(user->name());
+           if (const absl::Status claimed = connections_->Claim(address, holder); !claimed.ok()) {
+             connections_->holdings().CountRefusal(holder);
+             return answer(claimed, nullptr);
+           }
          }
          v1::LoginResponse response;
          response.set_seconds(static_cast<uint64_t>(token_lifetime_().count()));
