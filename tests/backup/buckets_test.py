@@ -106,7 +106,8 @@ class Buckets(TargetTest):
                 conditions.append("If-None-Match" in headers)
                 raise S3Error(400, "InvalidArgument", "The key is disabled")
         with mock.patch.object(self.s3, "hook", hook):
-            self.assertIn("The key is disabled", self.other.refusal("backup", "create", self.target))
+            message = self.other.refusal("backup", "create", self.target)
+        self.assertIn("The key is disabled", message)
         self.assertEqual(set(conditions), {True})
 
     def test_a_restore_does_not_choose_between_two_clusters(self):

@@ -77,7 +77,8 @@ class Deployment(unittest.TestCase):
         except AssertionError as error:
             logs = "".join(f"\n{log.name}\n{log.read_text()[-1500:]}"
                            for log in sorted(self.kubelet.home.glob("*.log")))
-            raise AssertionError(self.tool("kubectl", "get", "pods", "-o", "wide") + logs) from error
+            pods = self.tool("kubectl", "get", "pods", "-o", "wide")
+            raise AssertionError(pods + logs) from error
 
     def await_pods(self, image, count=3, ready=True):
         self.wait(lambda: [(pod.container["image"], pod.running(), pod.ready or not ready)

@@ -1,5 +1,5 @@
-"""A stand-in for the kubelets of all nodes. It runs each pod's first container as a process with its
-own network, mounts and process IDs, and executes its probes and its hook preStop.
+"""A stand-in for the kubelets of all nodes. It runs each pod's first container as a process with
+its own network, mounts and process IDs, and executes its probes and its hook preStop.
 
 It has no images: a name stands for a folder with kvd's programs. It enforces no resource limits.
 """
@@ -85,8 +85,9 @@ class Pod(threading.Thread):
         with logger.stdin as output:
             os.fchown(output.fileno(), self.spec["securityContext"]["runAsUser"], -1)
             process = subprocess.Popen(
-                ["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-ec",
-                 f"echo; read link; ip link set lo up; ip address add {self.address}/16 dev $link; "
+                ["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc",
+                 "sh", "-ec",
+                 f"read link; ip link set lo up; ip address add {self.address}/16 dev $link; "
                  f'ip link set $link up; {script} exec "$@"', "sh", *self.as_user(), *command],
                 stdin=subprocess.PIPE, stdout=output, stderr=output)
         threading.Thread(target=logger.wait, daemon=True).start()
@@ -120,7 +121,8 @@ class Pod(threading.Thread):
                                       capture_output=True, stdin=subprocess.DEVNULL,
                                       timeout=probe["timeoutSeconds"]).returncode == 0
             if "tcpSocket" in probe:
-                socket.create_connection((self.address, ports[probe["tcpSocket"]["port"]]), 1).close()
+                port = ports[probe["tcpSocket"]["port"]]
+                socket.create_connection((self.address, port), 1).close()
                 return True
             with contextlib.closing(http.client.HTTPSConnection(
                     self.address, ports[probe["httpGet"]["port"]], timeout=probe["timeoutSeconds"],
@@ -149,9 +151,9 @@ class Pod(threading.Thread):
         if ready != self.ready:
             self.ready = ready
             now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+            condition = {"type": "Ready", "status": str(ready), "lastTransitionTime": now}
             self.kubelet.api.status("PATCH", f"{CORE}/pods/{self.name}/status", {"status": {
-                "phase": phase, "podIP": self.address,
-                "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]}})
+                "phase": phase, "podIP": self.address, "conditions": [condition]}})
 
     def deleted(self):
         return "deletionTimestamp" in self.manifest["metadata"] or self.kubelet.closed
