@@ -22,7 +22,7 @@ import botocore.loaders
 import botocore.session
 
 CASES = int(os.environ.get("KVD_AWS_CASES", 2000))
-PROFILES = ["default", "a", "b"]
+PROFILES = ["default", "a", "b c"]
 REGIONS = ["eu-west-1", "us-east-2", "cn-north-1", "us-gov-west-1", "us-iso-east-1",
            "us-isob-east-1", "eu-isoe-west-1", "us-isof-south-1", "eusc-de-east-1"]
 # kvd may refuse a configuration that botocore accepts only with one of these names.
@@ -52,13 +52,13 @@ def generate(chance, home):
         (home / file).write_text("".join(
             f"[{title}]\n" + "".join(f"{name} = {value}\n" for name, value in fields.items())
             for title, fields in sections.items()))
-        return str(home / file)
-    profiles = {name if name == "default" else f"profile {name}": some(
+        return f"{chance.choice([home, '~', '$HOME', '${HOME}'])}/{file}"
+    profiles = {name if name == "default" else f"profile '{name}'": some(
         (1, {"region": chance.choice(REGIONS)}), (0.4, keys(f"CONFIG-{name}")),
         (0.4, {"role_arn": role(name), **chance.choice([
             *({"source_profile": other} for other in PROFILES),
             {"credential_source": chance.choice(["Environment", "EcsContainer"])},
-            {"web_identity_token_file": token(name)}])}),
+            {"web_identity_token_file": token(name)}, {}])}),
         (0.1, {"credential_process": "echo " + json.dumps(json.dumps(
             {"Version": 1, "AccessKeyId": "PROCESS", "SecretAccessKey": "secret"}))}),
         (0.05, {"sso_start_url": "https://sso.invalid", "sso_region": "eu-west-1",
@@ -68,6 +68,7 @@ def generate(chance, home):
         (0.15, {"use_dualstack_endpoint": "true"}),
         (0.1, {"s3": f"\n  use_{chance.choice(['dualstack', 'accelerate'])}_endpoint = true"}))
         for name in PROFILES}
+    profiles["DEFAULT"] = some((0.05, {"role_arn": role("all"), "source_profile": "a"}))
     service = chance.choice(["s3", "sts"])
     profiles["services private"] = {service: f"\n  endpoint_url = https://{service}.invalid"}
     return some(

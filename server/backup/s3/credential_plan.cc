@@ -22,13 +22,7 @@ bool HasKeys(const Settings& properties) {
          !Lookup(properties, "aws_secret_access_key").empty();
 }
 
-// A role without a source does not override the profile's own keys.
-bool HasRole(const Settings& properties) {
-  return !Lookup(properties, "role_arn").empty() &&
-         (!HasKeys(properties) || properties.contains("source_profile") ||
-          properties.contains("credential_source") ||
-          properties.contains("web_identity_token_file"));
-}
+bool HasRole(const Settings& properties) { return !Lookup(properties, "role_arn").empty(); }
 
 Settings RoleParameters(const Settings& properties) {
   Settings role{{"RoleArn", Lookup(properties, "role_arn")},

@@ -31,6 +31,16 @@ absl::string_view WithoutComment(absl::string_view line) {
   return line;
 }
 
+// Replaces $NAME and ${NAME}.
+std::string ExpandVariables(const std::string& text, const Settings& environment) {
+  std::vector<std::pair<std::string, std::string>> replacements;
+  for (const auto& [name, value] : environment) {
+    replacements.emplace_back("$" + name, value);
+    replacements.emplace_back("${" + name + "}", value);
+  }
+  return absl::StrReplaceAll(text, replacements);
+}
+
 }  // namespace
 
 absl::StatusOr<Credentials> Validated(Credentials credentials, const std::string& source) {
@@ -55,10 +65,8 @@ std::string Lookup(const Settings& settings, const std::string& name) {
 Settings ReadEnvironment() {
   Settings environment;
   for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::pair<std::string, std::string> variable =
-        absl::StrSplit(*entry, absl::MaxSplits('=', 1));
-    if (variable.first.starts_with("AWS_") || variable.first == "HOME")
-      environment.insert(variable);
+    environment.insert(
+        std::pair<std::string, std::string>(absl::StrSplit(*entry, absl::MaxSplits('=', 1))));
   }
   return environment;
 }
@@ -74,6 +82,8 @@ Settings ParseSection(std::string_view text, const std::string& section, const c
     size_t indent = whole.find_first_not_of(" \t");
     if (absl::ConsumePrefix(&line, "[")) {
       std::string name(line.substr(0, line.find(']')));
+      // AWS's tools quote a name that has spaces.
+      std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
       absl::RemoveExtraAsciiWhitespace(&name);
       selected = name == section;
       parent_indent = std::string::npos;
@@ -190,6 +200,7 @@ Profile::Source Profile::ReadFile(const std::string& variable, const std::string
                                   const std::string& section) const {
   std::string path = Lookup(environment_, variable);
   if (path.empty()) path = "~/.aws/" + file_name;
+  if (path.find('$') != std::string::npos) path = ExpandVariables(path, environment_);
   if (path.starts_with("~/")) {
     std::string home = Lookup(environment_, "HOME");
     if (home.empty()) return {ToUtf8(path) + " (HOME is not set)", {}};
@@ -201,8 +212,10 @@ Profile::Source Profile::ReadFile(const std::string& variable, const std::string
     std::string reason = std::generic_category().message(errno);
     return {absl::StrCat(ToUtf8(path), " (", reason, ")"), {}};
   }
-  return {ToUtf8(absl::StrCat("[", section, "] of ", path)),
-          ParseSection(text, section, separators_)};
+  Settings properties = ParseSection(text, section, separators_);
+  // Each section inherits from [DEFAULT], in capitals.
+  if (!properties.empty()) properties.merge(ParseSection(text, "DEFAULT", separators_));
+  return {ToUtf8(absl::StrCat("[", section, "] of ", path)), std::move(properties)};
 }
 
 }  // namespace kvd::backup::s3

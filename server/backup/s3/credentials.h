@@ -15,7 +15,7 @@ using Settings = std::map<std::string, std::string>;
 // The value of `name` without surrounding white space; empty if it is not set.
 std::string Lookup(const Settings& settings, const std::string& name);
 
-// The variables of this process that configure S3.
+// The variables of this process.
 Settings ReadEnvironment();
 
 // The properties in `[section]` of an INI file, with names in lower case. One of `separators`
