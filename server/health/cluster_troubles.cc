@@ -64,7 +64,8 @@ size_t ReplicasWanted(const shardctrler::State& state, GroupId id) {
   auto stays = [](const auto& item) { return item.second.state == StoreState::kServing; };
   const auto& stores = state.stores();
   auto staying = static_cast<size_t>(std::count_if(stores.begin(), stores.end(), stays));
-  if (id == shardctrler::kControllerGroup) return shardctrler::VotersFor(5, staying);
+  if (id == shardctrler::kControllerGroup)
+    return shardctrler::VotersFor(shardctrler::ControllerVoters(state), staying);
   // A cluster that never had enough machines is small by choice; one that lost some is degraded.
   std::set<std::string_view> machines;
   for (const auto& [store_id, store] : stores) machines.insert(store.address);

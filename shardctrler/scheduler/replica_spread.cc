@@ -23,6 +23,8 @@ void Replicas::SpreadOne(GroupId id, StoreId from) {
   if (now.host == 0 || !IsFree(id, group) || !standing_.MayBalance(id)) return;
   const std::optional<StoreId> best = placement_.Best(others, {from});
   if (!best || placement_.IsSaturated(*best) || !HasRoomFor(id, *best)) return;
+  // A replica that has left a slow store must not return to it.
+  if (load_ != nullptr && load_->IsSlow(*best)) return;
   const Placement::Crowding then = placement_.CrowdingOf(*best, others);
   if (then.host >= now.host || then.zone > now.zone) return;
   Change(id, {*best}, {*std::ranges::find(group.replicas, from, &Replica::store)},

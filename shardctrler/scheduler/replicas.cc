@@ -19,8 +19,8 @@ std::vector<Operation> Replicas::Run() {
 }
 
 size_t Replicas::VotersWanted(GroupId id, size_t stores) const {
-  // The controller is asked little and has to stand the most.
-  uint64_t wanted = id == kControllerGroup ? 5 : state_.settings()[Setting::kReplicas];
+  uint64_t wanted =
+      id == kControllerGroup ? ControllerVoters(state_) : state_.settings()[Setting::kReplicas];
   return VotersFor(wanted, stores);
 }
 
@@ -63,6 +63,16 @@ void Replicas::CreateGroups() {
     operations_.push_back(std::move(o));
     --left_;
   }
+}
+
+size_t ControllerVoters(const State& state) {
+  std::map<std::string_view, size_t> hosts;
+  size_t placeable = 0;  // with at most two on each host
+  for (const auto& [id, store] : state.stores()) {
+    if (store.state == StoreState::kServing && ++hosts[store.Host()] <= 2) ++placeable;
+    if (placeable == 5) return 5;
+  }
+  return hosts.size() >= 3 ? 3 : 5;
 }
 
 size_t VotersFor(size_t wanted, size_t stores) {

@@ -61,6 +61,16 @@ TEST_F(PlacementTest, ReplicasLeaveAHostThatTurnsOutToBeShared) {
   ExpectEachHostDispensable();
 }
 
+TEST_F(PlacementTest, TheControllerHasThreeVotersIfOneHostWouldHaveThreeOfFive) {
+  Label(1, "a");
+  Join({On(2, "a"), On(3, "a"), On(4, "b"), On(5, "c"), On(6, "c")});
+  Settle();
+  EXPECT_EQ(state().FindGroup(kControllerGroup)->replicas.size(), 5u);
+  Label(6, "a");
+  Settle();
+  ExpectEachHostDispensable();
+}
+
 TEST_F(PlacementTest, StoresWithOneAddressShareAHost) {
   JoiningStore second = StoreNumber(2, "", 8);
   second.address = "10.0.0.1:7490";
