@@ -31,6 +31,7 @@ absl::Status FindObstacle(Context& context, const WatchOptions& watch) {
   options.end = watch.end;
   options.limit = 1;
   options.keys_only = true;
+  options.read.deadline = std::chrono::seconds(1);
   auto scanner = OrFail(context.client())->Scan(options);
   scanner->Next();
   return scanner->status();
