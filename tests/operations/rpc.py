@@ -29,6 +29,8 @@ METHODS = dict(load_methods())
 class Caller:
     """With TLS if it has `ca`, a directory with ca.crt; `own` has tls.crt and tls.key."""
 
+    timeout = 60
+
     def __init__(self, address, ca=None, own=None, token=None, server_name=None):
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1),
                    ("grpc.max_receive_message_length", -1)]
@@ -48,7 +50,8 @@ class Caller:
         request, response = (FACTORY.GetPrototype(POOL.FindMessageTypeByName(full[1:]))
                              for full in (method.input_type, method.output_type))
         call = self.channel.stream_stream(path, request.SerializeToString, response.FromString)
-        return call((request(**fields) for fields in requests), metadata=self.metadata, timeout=60)
+        return call((request(**fields) for fields in requests), metadata=self.metadata,
+                    timeout=self.timeout)
 
     def call(self, method, /, **fields):
         """The first answer."""

@@ -39,6 +39,7 @@ class Client(contextlib.ExitStack):
     def connect(self, etcd: bool = False) -> Caller:
         address = self.stores.endpoint(1) if etcd else self.stores.address(1)
         caller = Caller(address, self.stores.certs, self.own)
+        caller.timeout = DAY_S
         self.callback(caller.channel.close)
         return caller
 

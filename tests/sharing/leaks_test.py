@@ -6,7 +6,7 @@ import re
 import ssl
 import unittest
 
-from leaks import KINDS, PASSWORD, Client, leak, silent_connections
+from leaks import KINDS, PASSWORD, Client, grpc_connections, leak, silent_connections
 from rpc import as_user
 from stores import Cluster, run, until
 
@@ -91,17 +91,28 @@ class Leaks(unittest.TestCase):
         troubles = self.admin.call("Cluster.ListTroubles").troubles
         self.assertRegex("\n".join(one.what for one in troubles), rf"user:leaky has \d+ {limit} ")
 
+    def check_leak(self, kind):
+        limit, create, _ = KINDS[kind]
+        rejected = self.rejected()
+        with self.subTest(kind), Client(self.store, "leaky") as leaky:
+            self.assertRegex(leak(leaky, kind), f"user:leaky has reached its limit on {limit},")
+            self.assertGreater(self.rejected(), rejected)
+            self.check_reports(limit)
+            self.check_others_are_served(create)
+            for words in COMMANDS.get(kind, ()):
+                self.assertIn(f"limit on {limit}", self.run_kvctl(*words.split()))
+
     def test_each_leak_is_refused_and_hurts_only_its_owner(self):
-        for kind, (limit, create, _) in KINDS.items():
-            rejected = self.rejected()
-            with self.subTest(kind), Client(self.store, "leaky") as leaky:
-                self.assertRegex(leak(leaky, kind), f"user:leaky has reached its limit on {limit},")
-                self.assertGreater(self.rejected(), rejected)
-                self.check_reports(limit)
-                self.check_others_are_served(create)
-                for words in COMMANDS.get(kind, ()):
-                    self.assertIn(f"limit on {limit}", self.run_kvctl(*words.split()))
+        connections = [kind for kind in KINDS if KINDS[kind][0] == "connections"]
+        # These fill most of the share for all ports. Idle HTTP connections would time out.
+        with Client(self.store, "leaky") as base:
+            grpc_connections(base, 290)
+            for kind in connections:
+                self.check_leak(kind)
+                until(lambda: self.held()["connections"].count <= 290)
+        for kind in [kind for kind in KINDS if kind not in connections]:
             until(lambda: set(self.held()) <= {"leases", "etcd-leases"})
+            self.check_leak(kind)
 
     def test_connections_without_calls_do_not_lock_out_their_host(self):
         with Client(self.store, "leaky") as leaky:

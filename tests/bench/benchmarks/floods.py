@@ -225,5 +225,5 @@ FLOODS: dict[str, Flood] = {
     "400 unary gets of 1 MB": requests("get", "kvd", 400, keys=20, value_bytes=10**6),
     "200 SDK puts of 1 MB": requests("put", "kvd-pipeline", 200, keys=20, value_bytes=10**6),
     "200 unary puts of 1 MB": requests("put", "kvd", 200, keys=20, value_bytes=10**6),
-    **{f"Leaked {kind}": functools.partial(leaked, kind=kind) for kind in leaks.KINDS},
 }
+LEAKS: dict[str, Flood] = {kind: functools.partial(leaked, kind=kind) for kind in leaks.KINDS}

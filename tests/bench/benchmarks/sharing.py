@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from benchmarks.floods import FLOODS, SharedCluster
+from benchmarks.floods import FLOODS, LEAKS, Flood, SharedCluster
 from driver import BIN
 from driver.benchmark import Rows, benchmark
 from driver.systems import Kvd, KvdThroughEtcdApi, Limit, result_of, results_of, run
@@ -15,13 +15,14 @@ from driver.systems import Kvd, KvdThroughEtcdApi, Limit, result_of, results_of,
 APIS = {"SDK": "kvd-pipeline", "Unary": "kvd", "etcd's API": "etcd"}
 
 
-@benchmark("The other user, at a time", "Get p99, ms", "Put p99, ms", "Slowest query, ms", "Errors",
-           "Elections", "Peak memory over the limit", minutes=10,
-           smoke={"seconds": 1, "only": "None|SDK gets"})
-def quiet_user(seconds: int = 10, memory_mb: int = 256, only: str = "", programs: str = "") -> Rows:
-    """A light application beside another user's floods. `only` is a pattern of their names."""
+QUIET = ("Get p99, ms", "Put p99, ms", "Slowest query, ms", "Errors", "Elections",
+         "Peak memory over the limit")
+
+
+def beside(floods: dict[str, Flood], seconds: int, memory_mb: int, only: str,
+           programs: str) -> Rows:
     with SharedCluster(memory_mb, programs) as stores:
-        for name, flood in FLOODS.items():
+        for name, flood in floods.items():
             if not re.search(only, name):
                 continue
             elections = stores.total("kvd_raft_elections_won_total")
@@ -34,6 +35,19 @@ def quiet_user(seconds: int = 10, memory_mb: int = 256, only: str = "", programs
                    quiet["errors"], int(stores.total("kvd_raft_elections_won_total") - elections),
                    stores.take_peak_mib() / memory_mb]
             time.sleep(2)
+
+
+@benchmark("The other user, at a time", *QUIET, minutes=6,
+           smoke={"seconds": 1, "only": "None|SDK gets"})
+def quiet_user(seconds: int = 10, memory_mb: int = 256, only: str = "", programs: str = "") -> Rows:
+    """A light application beside another user's floods. `only` is a pattern of their names."""
+    return beside(FLOODS, seconds, memory_mb, only, programs)
+
+
+@benchmark("The other user leaks", *QUIET, minutes=3, smoke={"seconds": 1, "only": "bulk"})
+def leaks(seconds: int = 4, memory_mb: int = 256, only: str = "", programs: str = "") -> Rows:
+    """The same application beside a user who has reached a limit, and keeps trying."""
+    return beside(LEAKS, seconds, memory_mb, only, programs)
 
 
 @benchmark("Requests", "With 64 in flight, per second", "With 6,000", "Smaller share, %",
