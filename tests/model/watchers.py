@@ -85,7 +85,9 @@ class Watchers:
     def compare_etcd(self, state):
         if not self.shell.holds("running etcd-watch"):
             message = self.shell.read("etcd-watch.err")
-            require("compacted" in message, "etcd's watch has ended", message)
+            # etcdctl asks for the end of its watch after three seconds without a leader.
+            require("compacted" in message or "no leader" in message, "etcd's watch has ended",
+                    message)
             self.start_etcd()
         lines = self.shell.read("etcd-watch.out").split("\n")[:-1]
         changes = [(event["kv"]["mod_revision"], ETCD + decoded(event["kv"]["key"]),
