@@ -133,6 +133,11 @@ class CatchUp(unittest.TestCase):
         self.assertIn(f"store {n} is about to stop",
                       cluster.ctl("store", "can-stop", n % 3 + 1, code=1))
 
+    def test_a_sole_replica_can_be_ignored(self):
+        store = self.enterContext(Cluster(1))
+        store.ctl("store", "can-stop", 1, code=1)
+        store.ctl("store", "can-stop", 1, "--replicated-only")
+
     def test_health_names_a_host_with_a_majority(self):
         cluster = self.enterContext(Cluster(3))
         for n, host in enumerate("aab", 1):

@@ -40,6 +40,7 @@ struct StopWords {
   std::string store;  // an ID or an address
   bool wait = false;
   bool reserve = false;
+  bool replicated_only = false;
 };
 
 struct StopCheck {
@@ -49,12 +50,15 @@ struct StopCheck {
   std::vector<std::string> obstacles;
 };
 
-StopCheck FindObstacles(Context& context, const std::string& name) {
+StopCheck FindObstacles(Context& context, const StopWords& words) {
+  const std::string& name = words.store;
   const v1::MembersResponse members = OrFail(context.cluster().Members());
-  const auto member = std::ranges::find_if(members.stores(), [&name](const auto& one) {
-    return name == one.address() || name == absl::StrCat(one.store_id());
-  });
-  if (member == members.stores().end()) {
+  // A store that has lost its disk joins again with its address and a higher ID.
+  const auto member =
+      std::find_if(members.stores().rbegin(), members.stores().rend(), [&name](const auto& one) {
+        return name == one.address() || name == absl::StrCat(one.store_id());
+      });
+  if (member == members.stores().rend()) {
     throw Failure{absl::InvalidArgumentError(
         absl::StrCat("store ", Escape(name), " is not in the cluster: see kvctl store list"))};
   }
@@ -65,7 +69,12 @@ StopCheck FindObstacles(Context& context, const std::string& name) {
         ReasonOf(answer.status()) == ErrorReason::kRateLimited)
       throw Failure{answer.status()};
   }
-  std::vector<std::string> obstacles = ObstaclesToStop(store, answers);
+  std::vector<std::string> obstacles = ObstaclesToStop(store, answers, words.replicated_only);
+  // A replica could move to one of two reserved stores, from a group that has the other.
+  for (const auto& [id, answer] : answers) {
+    if (words.reserve && id != store && answer.ok() && answer->stopping())
+      obstacles.push_back(absl::StrCat("store ", id, " has reserved its stop"));
+  }
   bool complete = !obstacles.empty() || answers.at(store).ok();
   return {store, member->address(), answers.at(store).ok(),
           complete ? obstacles : FindUnseenGroups(context, store, answers)};
@@ -74,10 +83,10 @@ StopCheck FindObstacles(Context& context, const std::string& name) {
 // Of two stores that announce their stop and then check, at least one sees the other.
 StopCheck CheckAndReserve(Context& context, const StopWords& words) {
   constexpr uint32_t kReservedSeconds = 60;
-  StopCheck check = FindObstacles(context, words.store);
+  StopCheck check = FindObstacles(context, words);
   if (!words.reserve || !check.obstacles.empty() || !check.responds) return check;
   OrFail(context.cluster().AnnounceStop(check.address, kReservedSeconds));
-  check = FindObstacles(context, words.store);
+  check = FindObstacles(context, words);
   if (check.obstacles.empty()) return check;
   OrFail(context.cluster().AnnounceStop(check.address, 0));
   // If both have seen each other, their next attempts should not meet again.
@@ -119,6 +128,8 @@ void AddCanStopCommand(CLI::App* store, Context& context, int* exit_code) {
                     "Wait until the store can be stopped, without a time limit");
   command->add_flag("--reserve", words->reserve,
                     "If it can, let the checks of other stores count it as stopped for a minute");
+  command->add_flag("--replicated-only", words->replicated_only,
+                    "Ignore the groups that have only one replica");
   command->callback([&context, words, exit_code] { *exit_code = CheckStop(context, *words); });
 }
 

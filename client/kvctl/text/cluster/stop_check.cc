@@ -58,7 +58,8 @@ std::string ObstacleIn(const v1::GroupStatus& group, uint64_t store, const Store
 
 }  // namespace
 
-std::vector<std::string> ObstaclesToStop(uint64_t store, const StoreAnswers& answers) {
+std::vector<std::string> ObstaclesToStop(uint64_t store, const StoreAnswers& answers,
+                                         bool ignores_sole_voters) {
   auto rank = [](const v1::GroupStatus& group) {
     return std::tuple(!group.replicas().empty(), group.term(),
                       group.role() == v1::GroupStatus::LEADER, group.last_index());
@@ -74,6 +75,7 @@ std::vector<std::string> ObstaclesToStop(uint64_t store, const StoreAnswers& ans
   if (newest.empty()) return {"no store with a replica responds"};
   std::vector<std::string> obstacles;
   for (const auto& [id, group] : newest) {
+    if (ignores_sole_voters && group->replicas_size() == 1) continue;
     std::string obstacle = ObstacleIn(*group, store, answers);
     if (!obstacle.empty()) obstacles.push_back(absl::StrCat("group ", id, " ", obstacle));
   }

@@ -9,6 +9,7 @@
 namespace kvd::kvctl {
 
 // One sentence for each group that would lack a majority of caught-up voters without `store`.
-std::vector<std::string> ObstaclesToStop(uint64_t store, const StoreAnswers& answers);
+std::vector<std::string> ObstaclesToStop(uint64_t store, const StoreAnswers& answers,
+                                         bool ignores_sole_voters = false);
 
 }  // namespace kvd::kvctl
