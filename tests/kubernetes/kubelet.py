@@ -225,7 +225,7 @@ class Kubelet(contextlib.ExitStack):
 
     def publish_names(self):
         """As the DNS of a headless service that includes pods which are not ready."""
-        text, hosts = "127.0.0.1 localhost\n", pathlib.Path("/etc/hosts")
+        text, hosts = "127.0.0.1 localhost kubernetes.default.svc\n", pathlib.Path("/etc/hosts")
         if self.api.status("GET", f"{CORE}/services/kvd") == 200:
             text += "".join(f"{pod.address} {name}.kvd.default.svc\n{pod.address} kvd.default.svc\n"
                             for name, pod in self.pods.items())

@@ -37,6 +37,9 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- if lt (int64 .Values.stopTimeoutSeconds) 1 }}
+      {{- fail "stopTimeoutSeconds must be a positive number of seconds, without a unit" }}
+      {{- end }}
       # The time for which the hook preStop may wait.
       terminationGracePeriodSeconds: {{ int64 .Values.stopTimeoutSeconds }}
       securityContext:
@@ -109,7 +112,7 @@ spec:
             - {name: grpc, containerPort: 7480}
             - {name: https, containerPort: 7481}
           # The StatefulSet's controller deletes pods without regard to the others, so each store waits until
-          # its groups can do without it. Exit code 2: the store was removed, or the image is older than 0.5.0.
+          # its groups can do without it.
           lifecycle:
             preStop:
               exec:
@@ -117,13 +120,16 @@ spec:
                   - sh
                   - -c
                   - |
+                    # An image before 0.5.0 lacks the option.
+                    kvctl store can-stop --help | grep -q -e --reserve || exit 0
                     unresolved=0
                     while [ -e store/KVD ] && [ ! -e /var/tmp/stop-now ]; do
-                      output=$(kvctl store can-stop --reserve "$POD.$DOMAIN:7480" 2>&1)
-                      case $? in 0 | 2) break ;; esac
+                      output=$(kvctl store can-stop --reserve --replicated-only "$POD.$DOMAIN:7480" 2>&1) && break
+                      case $output in *"is not in the cluster"*) break ;; esac
                       echo "$output" >/proc/1/fd/1
-                      # The service is deleted when the whole installation is.
-                      if getent hosts "$DOMAIN" >/dev/null; then unresolved=0; else unresolved=$((unresolved + 1)); fi
+                      # The service is deleted when the whole installation is. In an outage of DNS, no name resolves.
+                      unresolved=$((unresolved + 1))
+                      if getent hosts "$DOMAIN" || ! getent hosts kubernetes.default.svc; then unresolved=0; fi >/dev/null
                       [ $unresolved -lt 5 ] || break
                       sleep 3
                     done
