@@ -222,6 +222,8 @@ class KvService::PipelineStream : public StreamCall<PipelineStream> {
     Duration queued = requests_.turn_began() - read_at_;
     connection->usage.Add({.requests = 1, .received_bytes = cost.bytes, .queued = queued});
     uint64_t id = item->id();
+    // The owner's share may have room by now.
+    if (!connection->refusal.ok()) ConnectionOf(requests_, peer_);
     if (!connection->refusal.ok()) {
       ResponseItem out = ErrorItem(connection->refusal);
       out.set_id(id);
