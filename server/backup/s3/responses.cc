@@ -150,8 +150,8 @@ Outcome ReadListPage(const HttpResponse& response, ListPage& page) {
   bool is_encoded = root.TextOf("EncodingType") == "url";
   for (const XmlElement& child : root.children) {
     if (child.name != "Contents" && child.name != "CommonPrefixes") continue;
-    std::string key = child.TextOf(child.name == "Contents" ? "Key" : "Prefix");
-    page.keys.push_back(is_encoded ? DecodeKey(key) : std::move(key));
+    const std::string key = child.TextOf(child.name == "Contents" ? "Key" : "Prefix");
+    page.keys.push_back(is_encoded ? DecodeKey(key) : key);
   }
   if (root.TextOf("IsTruncated") != "true") return {};
   page.next_token = root.TextOf("NextContinuationToken");
