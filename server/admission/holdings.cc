@@ -16,6 +16,7 @@ Holdings::Holdings(const Capacities& capacities)
 
 uint64_t Holdings::LimitOf(const Rule& rule, const Pool& pool, const Account& account,
                            uint64_t size) {
+  KVD_CHECK(size > 0);
   const uint64_t share = ShareOf(rule.capacity, pool.size - account.size);
   const uint64_t fitting = share >= account.size ? account.count + (share - account.size) / size
                                                  : account.count * share / account.size;
@@ -24,7 +25,6 @@ uint64_t Holdings::LimitOf(const Rule& rule, const Pool& pool, const Account& ac
 
 absl::StatusOr<Holdings::Hold> Holdings::Take(Held kind, const std::string& holder, uint64_t size) {
   constexpr uint64_t kRetryMillis = 1'000;
-  KVD_CHECK(size > 0);
   const auto index = static_cast<size_t>(kind);
   MutexLock lock(&mutex_);
   Pool& pool = pools_[index];

@@ -11,6 +11,7 @@ namespace kvd::service {
 template <class Stream, class Request, class Response>
 class KvService::PagedStream : public StreamCall<Stream> {
  public:
+  // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): the streams inherit it.
   explicit PagedStream(KvService* owner) : owner_(owner), writer_(&context_) {}
 
  protected:
