@@ -11,6 +11,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <list>
 #include <thread>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/runtime/thread_name.h"
@@ -29,7 +30,7 @@ using SteadyTimer = asio::steady_timer::rebind_executor<Executor>::other;
 // Closes the descriptor on failure. The protocol does not matter for a socket that is already open.
 bool AssignDescriptor(TcpSocket* socket, int fd) {
   ErrorCode error;
-  socket->assign(asio::ip::tcp::v6(), fd, error);
+  std::ignore = socket->assign(asio::ip::tcp::v6(), fd, error);
   if (error) close(fd);
   return !error;
 }
@@ -91,7 +92,7 @@ class AsioSocket final : public HttpSocket {
 
   void EndSending(std::function<void()> done) override {
     auto finish = [this, done = std::move(done)](ErrorCode error) {
-      socket_.shutdown(TcpSocket::shutdown_send, error);
+      std::ignore = socket_.shutdown(TcpSocket::shutdown_send, error);
       done();
     };
     if (!tls_) return finish({});
@@ -117,7 +118,7 @@ class AsioSocket final : public HttpSocket {
 
   void Close() override {
     ErrorCode ignored;
-    socket_.close(ignored);
+    std::ignore = socket_.close(ignored);
     timer_.cancel();
   }
 
@@ -189,7 +190,7 @@ class AsioLoop final : public HttpLoop {
     Post([this] {
       for (Acceptor& acceptor : acceptors_) {
         ErrorCode ignored;
-        acceptor.socket.close(ignored);
+        std::ignore = acceptor.socket.close(ignored);
       }
       work_.reset();
     });
