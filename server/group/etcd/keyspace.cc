@@ -28,6 +28,7 @@ absl::Status Keyspace::CheckServes(const std::string& name, uint64_t id) const {
   return id < spec.id || spec.deleted ? NoKeyspace(name) : absl::OkStatus();
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace moves it.
 bool Keyspace::AddLease(int64_t id, LeaseRecord lease) {
   const auto [entry, added] = leases.try_emplace(id, std::move(lease));
   if (added) ++lease_counts[entry->second.owner];
