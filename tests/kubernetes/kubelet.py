@@ -26,7 +26,7 @@ NUMBERS = itertools.count(2)
 
 
 def enter_namespaces():
-    """Starts this program anew with a private network, /etc and /var/lib."""
+    """Restarts this program with a private network, /etc and /var/lib."""
     if os.environ.get("KVD_TEST_PODS") != "1":
         os.execvpe("unshare", ["unshare", "--net", "--mount", *sys.orig_argv],
                    {**os.environ, "KVD_TEST_PODS": "1"})
