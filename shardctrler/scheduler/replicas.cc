@@ -66,13 +66,19 @@ void Replicas::CreateGroups() {
 }
 
 size_t ControllerVoters(const State& state) {
-  std::map<std::string_view, size_t> hosts;
-  size_t placeable = 0;  // with at most two on each host
+  std::map<std::string, size_t> hosts, zones;
   for (const auto& [id, store] : state.stores()) {
-    if (store.state == StoreState::kServing && ++hosts[store.Host()] <= 2) ++placeable;
-    if (placeable == 5) return 5;
+    if (store.state != StoreState::kServing) continue;
+    ++hosts[std::string(store.Host())];
+    ++zones[std::string(store.Label("zone"))];
   }
-  return hosts.size() >= 3 ? 3 : 5;
+  // Whether three voters would outlast the loss of any one domain, and five would not.
+  auto prefers_three = [](const std::map<std::string, size_t>& domains) {
+    size_t placeable = 0;  // with at most two in each domain
+    for (const auto& [name, stores] : domains) placeable += std::min<size_t>(stores, 2);
+    return domains.size() >= 3 && !domains.contains("") && placeable < 5;
+  };
+  return prefers_three(hosts) || prefers_three(zones) ? 3 : 5;
 }
 
 size_t VotersFor(size_t wanted, size_t stores) {

@@ -41,7 +41,7 @@ inline constexpr Duration kLateAfter = std::chrono::seconds(3);
 // as an even one stands no more losses than the one below it.
 size_t VotersFor(size_t wanted, size_t stores);
 // The controller is asked little and has to stand the most: five voters, or three if one of at
-// least three hosts would have most of five.
+// least three hosts or zones would have most of five.
 size_t ControllerVoters(const State& state);
 
 // Stores for a new group's replicas: as many as the settings ask for, or as there are. Empty: no

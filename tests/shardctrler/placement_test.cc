@@ -17,12 +17,12 @@ class PlacementTest : public ObedientCluster {
     return store;
   }
 
-  void Label(uint64_t store, const std::string& host) {
+  void Label(uint64_t store, const std::string& value, const std::string& name = "host") {
     Command command;
     command.kind = CommandKind::kSetLabel;
     command.store = StoreId(store);
-    command.name = "host";
-    command.text = host;
+    command.name = name;
+    command.text = value;
     Do(command);
   }
 
@@ -69,6 +69,14 @@ TEST_F(PlacementTest, TheControllerHasThreeVotersIfOneHostWouldHaveThreeOfFive) 
   Label(6, "a");
   Settle();
   ExpectEachHostDispensable();
+}
+
+TEST_F(PlacementTest, TheControllerHasThreeVotersIfOneZoneWouldHaveThreeOfFive) {
+  Join({StoreNumber(2, "a", 8), StoreNumber(3, "a", 8), StoreNumber(4, "b", 8),
+        StoreNumber(5, "c", 8)});
+  Label(1, "a", "zone");
+  Settle();
+  EXPECT_EQ(state().FindGroup(kControllerGroup)->replicas.size(), 3u);
 }
 
 TEST_F(PlacementTest, StoresWithOneAddressShareAHost) {
