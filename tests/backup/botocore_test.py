@@ -68,6 +68,8 @@ def generate(chance, home):
         (0.15, {"use_dualstack_endpoint": "true"}),
         (0.1, {"s3": f"\n  use_{chance.choice(['dualstack', 'accelerate'])}_endpoint = true"}))
         for name in PROFILES}
+    second = some((0.1, {"profile default": {"region": "eu-west-1", **keys("SECOND")}}))
+    profiles = chance.choice([second | profiles, profiles | second])
     profiles["DEFAULT"] = some((0.05, {"role_arn": role("all"), "source_profile": "a"}))
     service = chance.choice(["s3", "sts"])
     profiles["services private"] = {service: f"\n  endpoint_url = https://{service}.invalid"}

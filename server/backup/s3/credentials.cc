@@ -75,7 +75,7 @@ Settings ParseSection(std::string_view text, const std::string& section, const c
   Settings properties;
   bool selected = false;
   size_t parent_indent = std::string::npos;  // Of a property that has nested ones, as in "s3 =".
-  std::string parent;
+  std::string parent, spelling;
   for (absl::string_view whole :
        absl::StrSplit(absl::StripPrefix(ToAbsl(text), "\xEF\xBB\xBF"), absl::ByAnyChar("\r\n"))) {
     absl::string_view line = absl::StripAsciiWhitespace(WithoutComment(whole));
@@ -85,7 +85,9 @@ Settings ParseSection(std::string_view text, const std::string& section, const c
       // AWS's tools quote a name that has spaces.
       std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
       absl::RemoveExtraAsciiWhitespace(&name);
-      selected = name == section;
+      selected = name == section || (section == "profile default" && name == "default");
+      // Of the two spellings of the default profile, botocore uses the later section alone.
+      if (selected && std::exchange(spelling, name) != name) properties.clear();
       parent_indent = std::string::npos;
       continue;
     }
@@ -169,10 +171,13 @@ Choice Profile::ReadEndpoint(const std::string& service) const {
   if (const std::string name = Lookup(properties, "services"); !name.empty()) {
     const Source section = ReadFile("AWS_CONFIG_FILE", "config", "services " + name);
     const std::string url = Lookup(section.properties, service + ".endpoint_url");
-    // A section that is missing must not send the data to AWS. Its name is no valid URL.
-    if (!url.empty() || section.properties.empty())
-      return {absl::StrCat("the endpoint_url of ", service, " in ", section.description),
-              url.empty() ? "missing" : url};
+    const std::string source =
+        absl::StrCat("the endpoint_url of ", service, " in ", section.description);
+    if (!url.empty()) return {source, url};
+    // A slip must not send the data to AWS. These values are not valid URLs.
+    if (section.properties.empty()) return {source + " (the section is missing)", "missing"};
+    if (section.properties.contains("endpoint_url"))
+      return {absl::StrCat(source, " (indent it below \"", service, " =\")"), "misplaced"};
   }
   return {"the profile's endpoint_url", Lookup(properties, "endpoint_url")};
 }
@@ -191,9 +196,7 @@ Profile::Source Profile::ReadCredentialsFile() const {
 }
 
 Profile::Source Profile::ReadConfigurationFile() const {
-  Source source = ReadFile("AWS_CONFIG_FILE", "config", "profile " + name_);
-  if (name_ != "default" || !source.properties.empty()) return source;
-  return ReadFile("AWS_CONFIG_FILE", "config", name_);
+  return ReadFile("AWS_CONFIG_FILE", "config", "profile " + name_);
 }
 
 Profile::Source Profile::ReadFile(const std::string& variable, const std::string& file_name,
@@ -215,7 +218,8 @@ Profile::Source Profile::ReadFile(const std::string& variable, const std::string
   Settings properties = ParseSection(text, section, separators_);
   // Each section inherits from [DEFAULT], in capitals.
   if (!properties.empty()) properties.merge(ParseSection(text, "DEFAULT", separators_));
-  return {ToUtf8(absl::StrCat("[", section, "] of ", path)), std::move(properties)};
+  const std::string shown = section == "profile default" ? "default" : section;
+  return {ToUtf8(absl::StrCat("[", shown, "] of ", path)), std::move(properties)};
 }
 
 }  // namespace kvd::backup::s3
