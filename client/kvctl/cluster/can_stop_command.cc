@@ -52,7 +52,11 @@ struct StopCheck {
 
 StopCheck FindObstacles(Context& context, const StopWords& words) {
   const std::string& name = words.store;
-  const v1::MembersResponse members = OrFail(context.cluster().Members());
+  absl::StatusOr<v1::MembersResponse> listed = context.cluster().Members();
+  if (words.wait &&
+      (absl::IsUnavailable(listed.status()) || absl::IsDeadlineExceeded(listed.status())))
+    return {.obstacles = {std::string(listed.status().message())}};
+  const v1::MembersResponse members = OrFail(std::move(listed));
   // A store that has lost its disk joins again with its address and a higher ID.
   const auto member =
       std::find_if(members.stores().rbegin(), members.stores().rend(), [&name](const auto& one) {
@@ -97,13 +101,13 @@ StopCheck CheckAndReserve(Context& context, const StopWords& words) {
 int CheckStop(Context& context, const StopWords& words) {
   StopCheck check = CheckAndReserve(context, words);
   const std::vector<std::string>& obstacles = check.obstacles;
-  const uint64_t store = check.store;
   for (std::vector<std::string> shown; words.wait && !obstacles.empty();) {
     if (std::exchange(shown, obstacles) != obstacles)
       std::cerr << "kvctl: waiting: " << obstacles.front() << "\n";
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
     check = CheckAndReserve(context, words);
   }
+  const uint64_t store = check.store;
   if (context.json()) {
     std::cout << "{\"can_stop\": " << (obstacles.empty() ? "true" : "false")
               << ", \"obstacles\": " << JsonTextArray(obstacles) << "}\n";
