@@ -110,7 +110,8 @@ spec:
                   - |
                     # An image before 0.5.0 lacks the option.
                     kvctl store can-stop --help | grep -q -e --reserve || exit 0
-                    unresolved=0
+                    unresolved=0 isolated=0
+                    others=$(echo "$SEEDS" | tr , '\n' | grep -v "^$POD\." | paste -sd,)
                     while [ -e store/KVD ] && [ ! -e /var/tmp/stop-now ]; do
                       output=$(kvctl store can-stop --reserve --replicated-only "$POD.$DOMAIN:7480" 2>&1) && break
                       case $output in *"is not in the cluster"*) break ;; esac
@@ -118,7 +119,11 @@ spec:
                       # The service is deleted when the whole installation is. In an outage of DNS, no name resolves.
                       unresolved=$((unresolved + 1))
                       if getent hosts "$DOMAIN" || ! getent hosts kubernetes.default.svc; then unresolved=0; fi >/dev/null
-                      [ $unresolved -lt 5 ] || break
+                      # A store that is not ready and reaches no other one is part of no majority.
+                      isolated=$((isolated + 1))
+                      kvctl --connect "$others" --timeout-ms 2000 status >/dev/null 2>&1
+                      if [ $? -le 1 ] || printf 'GET /readyz HTTP/1.0\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:7481 2>/dev/null | grep -q '^HTTP/1.. 200'; then isolated=0; fi
+                      [ $unresolved -lt 5 ] && [ $isolated -lt 5 ] || break
                       sleep 3
                     done
           # A pod that waits for the cluster passes all probes. Otherwise a rollout that corrects the first
@@ -137,8 +142,7 @@ spec:
                 - sh
                 - -c
                 - |
-                  [ -e /var/tmp/waiting ] || printf 'GET /readyz HTTP/1.0\r\n\r\n' |
-                    openssl s_client -quiet -connect 127.0.0.1:7481 2>/dev/null | grep -q '^HTTP/1.. 200'
+                  [ -e /var/tmp/waiting ] || printf 'GET /readyz HTTP/1.0\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:7481 2>/dev/null | grep -q '^HTTP/1.. 200'
             periodSeconds: 2
             timeoutSeconds: 5
           # Not /healthz: a restart does not help a store whose groups have no leader.

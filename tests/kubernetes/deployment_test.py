@@ -2,7 +2,6 @@
 kubelets. Needs root, and helm and kubectl on the PATH."""
 import itertools
 import threading
-import time
 import unittest
 
 import cluster
@@ -46,12 +45,7 @@ class Deployment(unittest.TestCase):
             api.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": f"v{n}"}, "spec": {
                 "capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"],
                 "hostPath": {"path": f"/unused/{n}"}}})
-        self.certs = api.home / "certs"
-        run(BIN / "kvctl", "cert", "ca", self.certs)
-        run(BIN / "kvctl", "cert", "issue", self.certs, "--stores", "*.kvd.default.svc",
-            "--aliases", "kvd.default.svc", "--users", "admin")
-        self.tool("kubectl", "create", "secret", "generic", "kvd-tls",
-                  "--from-file", self.certs / "store-all.kvd.default.svc")
+        self.certs = self.create_secret("kvd-tls")
         released = api.home / "released"
         released.mkdir(0o755)
         run(SOURCE / "tests/released/programs.sh", RELEASE, released)
@@ -62,8 +56,17 @@ class Deployment(unittest.TestCase):
         return run(program, "--kubeconfig", self.api.home / "kubeconfig", *words,
                    env=cluster.ENVIRONMENT | {"HOME": str(self.api.home)})
 
-    def helm(self, image, replicas=3, chart=CHART):
-        self.tool("helm", "upgrade", "--install", "kvd", chart,
+    def create_secret(self, name):
+        certs = self.api.home / name
+        run(BIN / "kvctl", "cert", "ca", certs)
+        run(BIN / "kvctl", "cert", "issue", certs, "--stores", "*.kvd.default.svc",
+            "--aliases", "kvd.default.svc", "--users", "admin")
+        self.tool("kubectl", "create", "secret", "generic", name,
+                  "--from-file", certs / "store-all.kvd.default.svc")
+        return certs
+
+    def helm(self, image, replicas=3, chart=CHART, secret="kvd-tls"):
+        self.tool("helm", "upgrade", "--install", "kvd", chart, "--set", f"tlsSecret={secret}",
                   "--set", f"image={image},replicas={replicas},flags={{--memory-mb=256}}")
 
     def ctl(self, *words, **options):
@@ -107,8 +110,8 @@ class Deployment(unittest.TestCase):
         self.helm("kvd:new")
         self.await_pods("kvd:new")
         self.initialise()
-        for step in (self.roll_out_while_a_store_is_down, self.grow_and_lose_each_node,
-                     self.shrink_without_a_drain, self.check_writes):
+        for step in (self.roll_out_while_a_store_is_down, self.roll_back_a_wrong_certificate,
+                     self.grow_and_lose_each_node, self.shrink_without_a_drain, self.check_writes):
             step()
         self.tool("helm", "uninstall", "kvd")
         self.wait(lambda: not self.kubelet.pods)
@@ -119,9 +122,20 @@ class Deployment(unittest.TestCase):
         self.wait(lambda: not self.kubelet.pods["kvd-0"].ready)
         self.helm("kvd:newer")
         self.wait(last.deleted)
-        time.sleep(20)
+        log = self.kubelet.home / "kvd-2.log"
+        self.wait(lambda: log.read_text().count("cannot be stopped") > 5 or not last.running())
         self.assertTrue(last.running())
         self.kubelet.down.clear()
+        self.await_pods("kvd:newer")
+        self.await_health(3)
+
+    def roll_back_a_wrong_certificate(self):
+        self.create_secret("other")
+        last = self.kubelet.pods["kvd-2"]
+        self.helm("kvd:newer", secret="other")
+        self.wait(lambda: (pod := self.kubelet.pods.get("kvd-2", last)) is not last and
+                  pod.running() and pod.started)
+        self.helm("kvd:newer")
         self.await_pods("kvd:newer")
         self.await_health(3)
 
@@ -136,7 +150,7 @@ class Deployment(unittest.TestCase):
         for node in NODES:
             self.await_health(5)
             self.kubelet.down.add(node)
-            time.sleep(10)
+            self.wait(lambda: "has not responded" in self.ctl("health", code=None))
             self.assertNotIn("without a majority", self.ctl("group", "list"))
             self.kubelet.down.clear()
             self.await_pods("kvd:newer", 5)
@@ -147,7 +161,11 @@ class Deployment(unittest.TestCase):
         self.ctl("setting", "set", "store-down-s", 20)
         self.helm("kvd:newer", 3)
         self.await_pods("kvd:newer", 3)
-        time.sleep(10)
+        for line in self.ctl("store", "list").splitlines():
+            if "kvd-3." in line or "kvd-4." in line:
+                store = line.split()[0]
+                self.wait(lambda: "OK" in self.ctl("store", "remove", store, "--lost", code=None))
+        self.await_health(3)
 
     def test_an_upgrade_from_the_chart_of_0_4_0(self):
         run("sh", "-c", f"git -C {SOURCE} archive {RELEASE} deploy/helm | tar -xC {self.api.home}")
