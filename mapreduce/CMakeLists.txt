@@ -13,7 +13,7 @@ kvd_folder(interface DEPS absl::status absl::statusor PRIVATE_DEPS kvd_proto_fou
 kvd_folder(dataflow/files DEPS kvd_proto_foundation_encryption xxhash PRIVATE_DEPS kvd_proto_types ${KVD_LZ4})
 
 # SQL's types, with their text forms, order and arithmetic.
-kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS absl::strings kvd_boost kvd_proto_foundation_encoding ${KVD_SIMDJSON})
+kvd_folder(sql/values DEPS absl::time PRIVATE_DEPS absl::strings kvd_boost kvd_proto_foundation_encoding ${KVD_RE2} ${KVD_SIMDJSON})
 
 # Aggregators, and the text and the encoding of their numbers.
 kvd_folder(dataflow/aggregate

@@ -38,11 +38,13 @@ std::string DoubtWarning(const ViewState& view, const Entry& entry) {
                                    name.starts_with(mapreduce::kUntypedValues) ||
                                    name.starts_with(mapreduce::kOmittedFields));
   });
-  if (entry.job.bad_count == 0 && !outdated) return "";
-  return absl::StrCat(
-      "the view ", Printable(view.prefix),
-      outdated ? " reads a table whose inferred types are outdated" : " omits bad records",
-      "; see kvctl job show ", view.job.value());
+  const bool has_figures = !mapreduce::ColumnsOfFigures(entry.counters).empty();
+  if (entry.job.bad_count == 0 && !outdated && !has_figures) return "";
+  return absl::StrCat("the view ", Printable(view.prefix),
+                      outdated      ? " reads a table whose inferred types are outdated"
+                      : has_figures ? " reads numbers or times as text"
+                                    : " omits bad records",
+                      "; see kvctl job show ", view.job.value());
 }
 
 bool ReadsView(const JobSpec& reader, const ViewState& view) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "mapreduce/interface/doubt_counters.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::jobs {
 namespace {
@@ -27,9 +28,31 @@ void AddTypeWarnings(const Counters& counters, std::vector<std::string>* warning
       {mapreduce::kUntypedValues, "an outdated type inference reads as text "}};
   for (const auto& [prefix, effect] : effects) {
     for (const auto& [column, count] : SubjectsOf(counters, prefix)) {
-      warnings->push_back(absl::StrCat("column ", Printable(column), ": ", effect, count,
+      warnings->push_back(absl::StrCat("column ", Readable(column), ": ", effect, count,
                                        count == 1 ? " value" : " values", kInferAdvice));
     }
+  }
+}
+
+void AddTextWarnings(const Counters& counters, std::vector<std::string>* warnings) {
+  for (const std::string& column : mapreduce::ColumnsOfFigures(counters)) {
+    warnings->push_back(absl::StrCat(
+        "column ", Readable(column),
+        " is text, in which 9 follows 100, although most of its values look like numbers or times; "
+        "kvctl table infer names the values that prevent a type, and a cast to text in the query "
+        "confirms this order"));
+  }
+  std::map<std::string, int> scales;
+  const Counters subjects = SubjectsOf(counters, mapreduce::kKeyScales);
+  for (const auto& [subject, tasks] : subjects) {
+    const std::string key = subject.substr(0, subject.find(' ') + 1);
+    // The padding is one of the three subjects.
+    if (++scales[key] != 3 || !subjects.contains(key + std::string(mapreduce::kPaddedScale)))
+      continue;
+    warnings->push_back(
+        absl::StrCat("key column ", key,
+                     "has numbers with different decimals, and keys such as 1.5 and 1.50 differ "
+                     "in a template; use kvctl sql, or number(X) in --select and in join-tables"));
   }
 }
 
@@ -63,6 +86,7 @@ std::vector<std::string> WarningsOf(const Job& job) {
   AddZoneWarnings(job.counters, &warnings);
   AddOmittedFields(job.counters, &warnings);
   AddTypeWarnings(job.counters, &warnings);
+  AddTextWarnings(job.counters, &warnings);
   if (warnings.size() > 2 * kWarningsMax) warnings.resize(2 * kWarningsMax);
   return warnings;
 }

@@ -63,7 +63,8 @@ class PlannableQuery final : public BoundQuery {
 
   // Plans without sizes, which the ranges and the filters do not depend on.
   absl::Status FindScans(bool may_use_indexes) {
-    auto stages = PlanStages(logical_, [](Stream*) {}, {});
+    auto stages =
+        PlanStages(logical_, [](Stream*) {}, {.moves_conditions = options_.moves_conditions});
     if (!stages.ok()) return stages.status();
     for (const Stream& stage : *stages) {
       if (!stage.shape.scan) continue;
@@ -173,20 +174,36 @@ absl::StatusOr<Statement> Analyze(const jobs::Query& query) {
   return statement;
 }
 
-absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Query& query,
-                                                                   const Environment& environment) {
-  auto syntax = ParseQuery(query);
-  if (!syntax.ok()) return syntax.status();
+namespace {
+
+// `guards`: see BinderOptions. Sets `*needs_guards` if they have added to the plan.
+absl::StatusOr<std::shared_ptr<const BoundQuery>> BindSyntax(const jobs::Query& query,
+                                                             const Syntax& syntax,
+                                                             const Environment& environment,
+                                                             bool guards, bool* needs_guards) {
   Diagnostics diagnostics(query.text);
-  StatementParts parts = SplitStatement(*syntax, diagnostics);
+  StatementParts parts = SplitStatement(syntax, diagnostics);
   const bool extended = environment.cluster_version >= kExtendedSqlClusterVersion;
-  const BinderOptions options{*FindTimeZone(ZoneName(query)), environment.now, parts.view,
-                              environment.allow_missing, extended};
+  const BinderOptions options{.zone = *FindTimeZone(ZoneName(query)),
+                              .now = environment.now,
+                              .continuous = parts.view,
+                              .allow_missing = environment.allow_missing,
+                              .shares = extended && environment.optimises,
+                              .lifts = environment.optimises,
+                              .guards = guards,
+                              .stores_result = parts.target != nullptr};
   Binder binder(&query, &environment.parts, options, &diagnostics);
   LogicalQuery logical = parts.drop ? NoRows() : binder.Bind(*parts.select);
+  *needs_guards = binder.has_guards();
   NameColumns(parts, &logical.names, diagnostics);
   if (diagnostics.failed()) return diagnostics.status();
   if (!parts.view || !extended) logical.group_key.clear();
+  if (environment.cluster_version < kOrderedTextClusterVersion) logical.ordered_texts.clear();
+  if (*needs_guards) {
+    // The plan with the most stages, in which no table is small enough for a broadcast.
+    auto largest = PlanStages(logical, [](Stream* scan) { scan->bytes = 1; }, {});
+    if (!largest.ok()) return largest.status();
+  }
   ProgramSettings settings{ZoneName(query), environment.now};
   for (const absl::TimeZone& zone : binder.used_zones())
     settings.zone_rules.push_back(ZoneRules(zone));
@@ -195,13 +212,27 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Q
       std::make_shared<PlannableQuery>(std::move(logical), std::move(settings),
                                        PlanOptions{.cores = environment.cores,
                                                    .may_rescan = !environment.skips_records,
-                                                   .sorts_in_parallel = extended && !parts.view},
+                                                   .sorts_in_parallel = extended && !parts.view,
+                                                   .moves_conditions = environment.optimises},
                                        extended);
   // A view reads the splits that have changed, and bad records are counted in the whole table.
   const bool may_use_indexes = environment.cluster_version >= kServedRecipesClusterVersion &&
                                !parts.view && !environment.skips_records;
   if (absl::Status planned = bound->FindScans(may_use_indexes); !planned.ok()) return planned;
   return bound;
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<const BoundQuery>> BoundQuery::Bind(const jobs::Query& query,
+                                                                   const Environment& environment) {
+  auto syntax = ParseQuery(query);
+  if (!syntax.ok()) return syntax.status();
+  bool needs_guards = false;
+  auto bound = BindSyntax(query, *syntax, environment, /*guards=*/true, &needs_guards);
+  // Guards add stages. If they exceed a limit, the query can still succeed without them.
+  if (bound.ok() || !needs_guards) return bound;
+  return BindSyntax(query, *syntax, environment, /*guards=*/false, &needs_guards);
 }
 
 }  // namespace kvd::sql

@@ -43,6 +43,9 @@ struct Environment {
   bool skips_records = false;
   uint32_t cluster_version = kProgramClusterVersion;  // the plan is one that all its stores can run
   uint64_t cores = 1;                                 // of all stores together; at least 1
+  // False, for tests that compare two plans: conditions and joins stay where they are written,
+  // every correlated subquery uses its domain, and WITH queries are computed at each use.
+  bool optimises = true;
 };
 
 struct ScanSize {

@@ -3,6 +3,7 @@
 import argparse
 import collections
 import contextlib
+import functools
 import os
 import pathlib
 import random
@@ -12,9 +13,9 @@ import sys
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 os.environ.setdefault("KVD_BIN", str(TESTS.parent / ".build/tests/bin"))
 sys.path += [str(TESTS / "operations"), str(TESTS / "released")]
-from compare import difference  # noqa: E402
+from compare import difference, unmatched  # noqa: E402
 from engines import InProcess, Postgres, Stores  # noqa: E402
-from random_composites import CompositeGenerator  # noqa: E402
+from random_edges import GUARDED, EdgeGenerator, for_kvd, for_postgres  # noqa: E402
 from random_tables import ZONES, draw_tables  # noqa: E402
 
 # Errors that a value causes. PostgreSQL's begin with their SQLSTATE: class 22 is "data exception".
@@ -41,6 +42,8 @@ def judge(query, found, expected):
         return ROWS if found.rows else NO_ROWS, ""
     if LIMIT.search(found.error or ""):
         return REFUSED, described
+    if GUARDED in (found.error or "") and not expected.error:
+        return DIFFERENT, described
     errors = [result.error for result in (found, expected) if result.error]
     if errors and all(map(DATA_ERROR.search, errors)):
         if len(errors) == 2:
@@ -54,19 +57,40 @@ def draw_query(draw, postgres, zone):
     """Returns a query that PostgreSQL supports, and its result."""
     while True:
         query = draw()
-        expected = postgres.query(query.text, zone)
+        expected = postgres.query(for_postgres(query.text), zone)
         if "FULL JOIN is only supported with" not in (expected.error or ""):
             return query, expected
 
 
-def run_seed(kvd, postgres, seed, queries, constants=0):
-    """Yields the outcome of each query over the tables of a seed, and a report."""
+def run_query(kvd, query, zone, **plan):
+    text, parameters = for_kvd(query.text)
+    return kvd.query(text, zone, parameters=parameters, **plan)
+
+
+def rewrites_differ(run, query, parts, found):
+    """Compares a result with that of a plan without optimisations, and with the rows for which a
+    condition is true, false and NULL. Another order of evaluation may cause an error."""
+    modes = [one.mode for one in query.columns]
+    plain = run(query, optimises=False)
+    if not plain.error and (described := difference(plain, found, modes, query.sorted_by)):
+        return f"without optimisations: {described}"
+    results = [run(part) for part in parts]
+    if parts and not any(result.error for result in results):
+        rows = [row for result in results for row in result.rows]
+        if any(sides := unmatched(rows, found.rows, found.types, modes)):
+            return f"the parts of {parts[0].text}\n  have extra and missing rows {sides!r:.600}"
+    return None
+
+
+def run_seed(kvd, postgres, seed, queries, constants=0, earlier=None):
+    """Yields the outcome of each query over the tables of a seed, and a report. A query that fails
+    must not succeed in the `earlier` engine."""
     chance = random.Random(seed)
     tables = draw_tables(chance)
     for table in tables:
-        kvd.load(table)
-        postgres.load(table)
-    generator = CompositeGenerator(chance, tables)
+        for engine in filter(None, (kvd, postgres, earlier)):
+            engine.load(table)
+    generator = EdgeGenerator(chance, tables)
     for number in range(queries + constants):
         zone, plan = chance.choice(ZONES), draw_plan(chance)
         for _ in range(2):  # an empty result shows less, so such a query is replaced once
@@ -74,15 +98,22 @@ def run_seed(kvd, postgres, seed, queries, constants=0):
                 generator.statement if number < queries else generator.constant, postgres, zone)
             if expected.rows != []:
                 break
-        outcome, described = judge(query, kvd.query(query.text, zone, **plan), expected)
+        run = functools.partial(run_query, kvd, zone=zone, **plan)
+        outcome, described = judge(query, found := run(query), expected)
+        if outcome in (ROWS, NO_ROWS) and number < queries and number % 4 == 0:
+            if differs := rewrites_differ(run, query, generator.partitions(query), found):
+                outcome, described = DIFFERENT, differs
+        if earlier and outcome in (ORDER, REFUSED) and found.error:
+            if judge(query, run_query(earlier, query, zone, **plan), expected)[0] in (ROWS, NO_ROWS):
+                outcome, described = DIFFERENT, f"{described}; the earlier engine is right"
         yield outcome, f"seed {seed}, query {number}, {zone}, {plan}\n  {query.text}\n  {described}"
 
 
-def check(kvd, postgres, seeds, queries, constants=0, shown=(DIFFERENT,)):
+def check(kvd, postgres, seeds, queries, constants=0, shown=(DIFFERENT,), earlier=None):
     """Prints the shortest reports. Returns whether kvd has passed."""
     counts, reports = collections.Counter(), []
     for seed in seeds:
-        for outcome, report in run_seed(kvd, postgres, seed, queries, constants):
+        for outcome, report in run_seed(kvd, postgres, seed, queries, constants, earlier):
             counts[outcome] += 1
             if outcome in shown:
                 reports.append(f"{outcome}: {report}")
@@ -100,12 +131,14 @@ def main():
     parser.add_argument("--constants", type=int, default=250, help="single operations, per seed")
     parser.add_argument("--stores", type=int, default=0, help="real stores instead of run_sql")
     parser.add_argument("--show-errors", action="store_true", help="also those that are tolerated")
+    parser.add_argument("--earlier", help="run_sql of an earlier version, to detect new refusals")
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         kvd = stack.enter_context(Stores(options.stores) if options.stores else InProcess())
         return check(kvd, stack.enter_context(Postgres()),
                      range(options.first, options.first + options.seeds), options.queries,
-                     options.constants, (DIFFERENT, ORDER) if options.show_errors else (DIFFERENT,))
+                     options.constants, (DIFFERENT, ORDER) if options.show_errors else (DIFFERENT,),
+                     options.earlier and stack.enter_context(InProcess(options.earlier)))
 
 
 if __name__ == "__main__":

@@ -138,10 +138,14 @@ class Postgres(contextlib.ExitStack):
 class InProcess(contextlib.ExitStack):
     """kvd's compiler and executor without a store: run_sql.cc."""
 
+    def __init__(self, program=None):
+        super().__init__()
+        self.program = program or os.environ.get("KVD_RUN_SQL", BIN / "run_sql")
+
     def __enter__(self):
         home = self.enter_context(tempfile.TemporaryDirectory(prefix="kvd-", dir="/dev/shm"))
         self.process = self.enter_context(subprocess.Popen(
-            [os.environ.get("KVD_RUN_SQL", BIN / "run_sql")], stdin=subprocess.PIPE,
+            [self.program], stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, env=os.environ | {"TMPDIR": home}, encoding="utf-8"))
         self.callback(self.process.kill)
         return self
@@ -187,6 +191,7 @@ class Stores(Cluster):
         columns, *rows = parse_csv(self.ctl("job", "result", job, "--format", "csv", "--verbatim"))
         return Result(columns, status["output_types"], rows)
 
-    def query(self, sql, time_zone="UTC", **_):
-        output = self.ctl("sql", sql, "--detach", "--time-zone", time_zone, code=None).strip()
+    def query(self, sql, time_zone="UTC", parameters=(), **_):
+        output = self.ctl("sql", sql, "--detach", "--time-zone", time_zone,
+                          *(f"--param={value}" for value in parameters), code=None).strip()
         return self.result(output) if output.isdigit() else Result(error=output)

@@ -42,3 +42,15 @@ SELECT id, (WITH w AS (SELECT count(*) AS n FROM t2 WHERE t2.a = t1.a) SELECT x.
 SELECT id, (WITH w AS (SELECT DISTINCT a FROM t2) SELECT count(*) FROM w x, w y WHERE x.a < t1.a AND y.a > t1.b) FROM t1
 WITH w AS (SELECT sum(a) AS s FROM empty) SELECT * FROM w, w v, (WITH w AS (SELECT 1 AS one) SELECT * FROM w) shadow
 WITH w AS (SELECT id, (SELECT count(*) FROM t2 WHERE t2.a = t1.a) AS unread FROM t1) SELECT id FROM w WHERE id = (SELECT max(id) FROM w)
+SELECT id, part FROM t1, regexp_split_to_table(s, '\s+|,') part
+SELECT id, regexp_split_to_table(u, '') FROM t1
+SELECT id, p.* FROM t1, regexp_split_to_table(s, 'A*', 'i') WITH ORDINALITY p
+SELECT string_agg(p, '<') FROM regexp_split_to_table('z,,y,x,', ',') p
+SELECT to_jsonb(t) FROM (SELECT id, n, s, p, d, ts, j FROM t1) t
+SELECT to_jsonb(x), jsonb_build_object('y', y.*) FROM (SELECT a FROM t1) x FULL JOIN (SELECT b, s FROM t2) y ON a = b
+SELECT a, jsonb_agg(x ORDER BY x.id) FROM (SELECT id, a, s FROM t1) x GROUP BY a
+SELECT id, (SELECT jsonb_agg(y) FROM (SELECT id FROM t2 WHERE t2.a = t1.a ORDER BY id DESC) y) FROM t1
+SELECT row_to_json(t)::jsonb FROM (VALUES (1, 'a')) t(n, s)
+SELECT id, round(regr_slope(a, b) OVER (ORDER BY id)::numeric, 6) FROM t1
+SELECT sum((SELECT max(id / t1.a) FROM t2)) FILTER (WHERE a <> 0) FROM t1
+SELECT id, CASE WHEN id < 0 THEN (SELECT id FROM t2) + (SELECT 1 / count(*) FROM empty) END FROM t1

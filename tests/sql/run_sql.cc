@@ -3,7 +3,7 @@
 //
 //   {"table": PREFIX, "format": "csv", "columns": [...], "types": [...], "rows": [VALUE, ...]}
 //   {"sql": TEXT, "parameters": [...], "time_zone": "UTC", "splits": 1, "claimed_bytes": 0,
-//    "memory_bytes": 67108864, "bad_records": 0, "cluster_version": 22}
+//    "memory_bytes": 67108864, "bad_records": 0, "cluster_version": 22, "optimises": true}
 //
 // The response to a query has "columns", "types", "rows" and "skipped", or else "error". The
 // planner takes each scan to have at least `claimed_bytes`.
@@ -73,6 +73,7 @@ class LocalDatabase {
     Environment environment = EnvironmentOf(*statement);
     environment.skips_records = bad_records_ != 0;
     environment.cluster_version = request.value("cluster_version", kProgramClusterVersion);
+    environment.optimises = request.value("optimises", true);
     auto bound = BoundQuery::Bind(query, environment);
     if (!bound.ok()) return bound.status();
     std::vector<ScanSize> sizes;

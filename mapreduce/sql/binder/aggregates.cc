@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "mapreduce/sql/logical/implied_order.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
@@ -17,6 +18,13 @@ Type SumType(Type type) { return type == Type::kBigint ? Type::kNumeric : type; 
 bool IsSameOrdered(const OrderedAggregate& a, const OrderedAggregate& b) {
   return a.kind == b.kind && (a.parameter == nullptr || AreSame(*a.parameter, *b.parameter)) &&
          std::equal(a.order.begin(), a.order.end(), b.order.begin(), b.order.end(), IsSameSortKey);
+}
+
+bool IsRegression(const std::string& name) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"corr", "covar_pop", "covar_samp", "regr_avgx", "regr_avgy", "regr_count", "regr_intercept",
+       "regr_r2", "regr_slope", "regr_sxx", "regr_sxy", "regr_syy"});
+  return std::ranges::count(kNames, name) != 0;
 }
 
 }  // namespace
@@ -42,6 +50,7 @@ bool IsAggregate(const std::string& name) {
                                                                   "var_samp",
                                                                   "var_pop",
                                                                   "median",
+                                                                  "mode",
                                                                   "percentile_cont",
                                                                   "percentile_disc",
                                                                   "string_agg",
@@ -49,7 +58,7 @@ bool IsAggregate(const std::string& name) {
                                                                   "json_agg",
                                                                   "jsonb_object_agg",
                                                                   "json_object_agg"});
-  return std::count(kNames.begin(), kNames.end(), name) != 0;
+  return std::count(kNames.begin(), kNames.end(), name) != 0 || IsRegression(name);
 }
 
 ExpressionPtr Aggregates::Add(const Syntax& at, AggregateCall call) {
@@ -60,7 +69,9 @@ ExpressionPtr Aggregates::Add(const Syntax& at, AggregateCall call) {
     call.within_group = true;
   }
   if (call.name.starts_with("percentile")) return AddPercentile(at, call);
+  if (call.name == "mode") return AddMode(at, call);
   if (call.within_group) return diagnostics_.Fail(at, call.name + " cannot have WITHIN GROUP");
+  if (IsRegression(call.name)) return AddRegression(at, call);
   if (call.name == "string_agg") return AddStringAgg(at, std::move(call));
   if (call.name.starts_with("json")) return AddJsonAgg(at, std::move(call));
   if (call.star && call.name == "count") call.arguments = {MakeBigint(1)};
@@ -88,7 +99,8 @@ ExpressionPtr Aggregates::Mismatch(const Syntax& at, const AggregateCall& call) 
                        ") does not exist",
                        of_text ? ": add a cast, as in x::numeric, or change the column's type "
                                  "with kvctl table set-type"
-                               : ""));
+                       : types == std::vector<std::string>{"jsonb"} ? kJsonHint
+                                                                    : ""));
 }
 
 ExpressionPtr Aggregates::AddUnary(const Syntax& at, const AggregateCall& call,
@@ -168,6 +180,30 @@ ExpressionPtr Aggregates::AddPercentile(const Syntax& at, const AggregateCall& c
                     call.name, value->type);
 }
 
+ExpressionPtr Aggregates::AddMode(const Syntax& at, const AggregateCall& call) {
+  if (!call.within_group || !call.arguments.empty() || call.order.size() != 1)
+    return diagnostics_.Fail(at, "write mode() WITHIN GROUP (ORDER BY EXPRESSION)");
+  const ExpressionPtr value = Filtered(at, call, call.order[0].expression);
+  return AddOrdered({OrderedAggregate::Kind::kMode,
+                     value,
+                     {{value, call.order[0].order}},
+                     MakeCall(FindFunctions("(mode)").data(), {})},
+                    call.name, value->type);
+}
+
+ExpressionPtr Aggregates::AddJoined(const Syntax& at, AggregateCall call, const ExpressionPtr& text,
+                                    ExpressionPtr delimiter) {
+  for (SortKey& key : call.order) key.expression = Filtered(at, call, key.expression);
+  if (call.order.empty() && !call.distinct && input_ != nullptr)
+    call.order = ImpliedOrder(*input_, catalog_);
+  const ExpressionPtr value = Filtered(at, call, text);
+  call.order.push_back({value});
+  return AddOrdered({call.distinct ? OrderedAggregate::Kind::kStringAggDistinct
+                                   : OrderedAggregate::Kind::kStringAgg,
+                     value, std::move(call.order), std::move(delimiter)},
+                    call.name, Type::kText);
+}
+
 ExpressionPtr Aggregates::AddStringAgg(const Syntax& at, AggregateCall call) {
   if (call.arguments.size() != 2) return Mismatch(at, call);
   ExpressionPtr text = typing_.Convert(at, call.arguments[0], Type::kText, call.name);
@@ -178,12 +214,7 @@ ExpressionPtr Aggregates::AddStringAgg(const Syntax& at, AggregateCall call) {
     if (!call.distinct || AreSame(*key.expression, *text)) continue;
     diagnostics_.Fail(at, "with DISTINCT, string_agg can be ordered only by its argument");
   }
-  ExpressionPtr value = Filtered(at, call, text);
-  call.order.push_back({value});
-  return AddOrdered({call.distinct ? OrderedAggregate::Kind::kStringAggDistinct
-                                   : OrderedAggregate::Kind::kStringAgg,
-                     value, std::move(call.order), delimiter},
-                    call.name, Type::kText);
+  return AddJoined(at, std::move(call), text, delimiter);
 }
 
 // Joins the texts of the elements or members, and parses the result.
@@ -206,12 +237,7 @@ ExpressionPtr Aggregates::AddJsonAgg(const Syntax& at, AggregateCall call) {
       Type::kText);
   item =
       typing_.Call(at, "left", {typing_.Call(at, "substr", {item, MakeBigint(2)}), MakeBigint(-1)});
-  item = Filtered(at, call, item);
-  call.order.push_back({item});
-  ExpressionPtr items = AddOrdered({call.distinct ? OrderedAggregate::Kind::kStringAggDistinct
-                                                  : OrderedAggregate::Kind::kStringAgg,
-                                    item, std::move(call.order), text(",")},
-                                   call.name, Type::kText);
+  ExpressionPtr items = AddJoined(at, std::move(call), item, text(","));
   items = typing_.Call(at, "||", {text(object ? "{" : "["), items});
   return typing_.Cast(at, typing_.Call(at, "||", {items, text(object ? "}" : "]")}), Type::kJson);
 }
@@ -268,6 +294,7 @@ RelationPtr Aggregates::Group(RelationPtr input, Expressions* keys,
   std::vector<uint32_t> columns;
   for (ExpressionPtr& key : *keys) {
     columns.push_back(catalog_.Add(Describe(*key, catalog_.names), key->type));
+    typing_.InheritOrigins(columns.back(), *key);
     key = IsKeyExact(key->type) ? catalog_.Reference(columns.back())
                                 : Accumulated(Accumulator::Kind::kAny, key);
   }

@@ -35,6 +35,8 @@ class Aggregates {
   Aggregates(Typing* typing, ColumnCatalog* catalog, Diagnostics* diagnostics)
       : typing_(*typing), catalog_(*catalog), diagnostics_(*diagnostics) {}
 
+  // Aggregates that depend on the order of their rows, and state none, use ImpliedOrder(input).
+  void KeepOrderOf(RelationPtr input) { input_ = std::move(input); }
   // Returns the call's result, in terms of the columns that Group yields.
   ExpressionPtr Add(const Syntax& at, AggregateCall call);
   // Returns the column of a call of GROUPING, which the caller of Group must compute.
@@ -54,6 +56,11 @@ class Aggregates {
   ExpressionPtr AddSum(const Syntax& at, const AggregateCall& call, const ExpressionPtr& value);
   ExpressionPtr AddVariance(const Syntax& at, const std::string& name, const ExpressionPtr& value);
   ExpressionPtr AddPercentile(const Syntax& at, const AggregateCall& call);
+  ExpressionPtr AddMode(const Syntax& at, const AggregateCall& call);
+  ExpressionPtr AddRegression(const Syntax& at, const AggregateCall& call);
+  // Joins the texts in the call's order, or else in that of the input.
+  ExpressionPtr AddJoined(const Syntax& at, AggregateCall call, const ExpressionPtr& text,
+                          ExpressionPtr delimiter);
   ExpressionPtr AddStringAgg(const Syntax& at, AggregateCall call);
   ExpressionPtr AddJsonAgg(const Syntax& at, AggregateCall call);
   ExpressionPtr AddCount(const ExpressionPtr& value, bool distinct);
@@ -67,6 +74,7 @@ class Aggregates {
   Typing& typing_;
   ColumnCatalog& catalog_;
   Diagnostics& diagnostics_;
+  RelationPtr input_;  // may be null
   Aggregation aggregation_;
   // The columns of the accumulators, and of the ordered aggregates.
   std::vector<uint32_t> accumulated_;

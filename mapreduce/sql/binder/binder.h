@@ -27,6 +27,9 @@ struct BinderOptions {
   bool continuous = false;  // the query is a materialized view
   bool allow_missing = false;
   bool shares = false;  // a WITH query may be computed once for all its uses
+  bool lifts = true;    // a correlated subquery may be joined without its domain
+  bool guards = true;   // a subquery that can fail is evaluated only for the rows that need it
+  bool stores_result = false;
 };
 
 class Binder {
@@ -43,6 +46,8 @@ class Binder {
   // The result is meaningless if the diagnostics have an error. The only call.
   LogicalQuery Bind(const Syntax& select);
   const std::vector<absl::TimeZone>& used_zones() const { return typing_.used_zones(); }
+  // Whether BinderOptions::guards has changed the result.
+  bool has_guards() const { return has_guards_; }
 
  private:
   // A join with a subquery, still without its left input.
@@ -63,6 +68,9 @@ class Binder {
     Windows* windows = nullptr;           // null: window functions are not allowed
     const Syntax* named_windows = nullptr;
     std::optional<Unnesting>* expansion = nullptr;  // null: no set-returning function is allowed
+    // The conditions, never NULL, under which CASE, COALESCE, AND or OR evaluates the expression. A
+    // null pointer stands for one that is computed only after the subqueries.
+    Expressions guards = {};
   };
   struct From {
     RelationPtr relation = MakeRelation(SingleRow());
@@ -177,7 +185,14 @@ class Binder {
   ExpressionPtr BindBoolean(const Syntax& node, const Place& place);
   ExpressionPtr BindTest(const Syntax& node, const Place& place);
   ExpressionPtr BindCase(const Syntax& node, const Place& place);
+  ExpressionPtr BindCoalesce(const Syntax& node, const Place& place);
   ExpressionPtr BindSubscripts(const Syntax& node, const Place& place);
+
+  // binder_json_rows.cc
+  Expressions BindArguments(const Syntax& call, const std::string& name, const Place& place);
+  ExpressionPtr BindJsonArgument(const Syntax& node, const Place& place);
+  // For a side of an outer join whose columns become NULL without a match.
+  void MarkRows(From* side);
 
   // binder_functions.cc
   ExpressionPtr BindConstant(const Syntax& node);
@@ -201,8 +216,16 @@ class Binder {
                                const Subquery& subquery, const ExpressionPtr& comparison,
                                const Place& place);
   ExpressionPtr AddMark(PendingJoin rows, const Expressions& conditions, const Place& place);
-  // Prepares the join of a right side that may read the columns `outer`.
-  PendingJoin Decorrelate(Joined join, const ColumnSet& outer);
+  // An entry of Place::guards: `condition`, which is bound from `node`, is or is not true.
+  static ExpressionPtr GuardFrom(const Syntax& node, ExpressionPtr condition, bool is_true);
+  // The conjunction of the place's usable guards; null if there are none.
+  ExpressionPtr GuardOf(const Place& place) const;
+  Subquery GuardUncorrelated(Joined join, Expressions values, const ExpressionPtr& guard);
+  // Whether the subquery may also be evaluated for rows that the enclosing query does not need.
+  bool MayLift(const Relation& subquery, const ColumnSet& outer, const ExpressionPtr& guard);
+  // Prepares the join of a right side that may read the columns `outer`. `guard` may be null.
+  PendingJoin Decorrelate(Joined join, const ColumnSet& outer,
+                          const ExpressionPtr& guard = nullptr);
   // `filters` will be applied to the result.
   RelationPtr Attach(const Syntax& at, RelationPtr left, PendingJoins joins,
                      const Expressions& filters = {});
@@ -215,9 +238,9 @@ class Binder {
   ColumnCatalog catalog_;
   std::vector<CommonTable> common_tables_;
   ColumnSet starred_;
+  bool has_guards_ = false;
   int relations_ = 0;
   int tables_ = 0;
-  size_t parameters_used_ = 0;  // the highest number
 };
 
 // A SELECT whose clauses are bound, and are being applied to `selected.relation`.

@@ -23,13 +23,12 @@ ExpressionPtr Binder::BindExpression(const Syntax& node, const Place& place) {
   if (kind == "SubLink") return BindSubquery(node, place);
   if (kind == "A_Indirection") return BindSubscripts(node, place);
   if (kind == "SQLValueFunction") return BindClock(node, node["op"].text);
-  if (kind == "CoalesceExpr") {
-    return typing_.Operation(node, Expression::Kind::kCoalesce,
-                             typing_.Unify(node, BindList(node["args"], place), "COALESCE"));
-  }
+  if (kind == "CoalesceExpr") return BindCoalesce(node, place);
   if (kind != "MinMaxExpr") return diagnostics_.RefuseNode(node);
   const char* name = node["op"].text == "IS_GREATEST" ? "greatest" : "least";
-  return typing_.Call(node, name, typing_.Unify(node, BindList(node["args"], place), name));
+  const Expressions operands = typing_.Unify(node, BindList(node["args"], place), name);
+  for (const ExpressionPtr& operand : operands) typing_.NoteOrdered(*operand);
+  return typing_.Call(node, name, operands);
 }
 
 Expressions Binder::BindList(const Syntax& list, const Place& place) {
@@ -138,8 +137,14 @@ ExpressionPtr Binder::BindBoolean(const Syntax& node, const Place& place) {
   const std::string& operation = node["boolop"].text;
   std::string name = operation.substr(0, operation.find('_'));
   Expressions operands;
-  for (const Syntax& operand : node["args"].children)
-    operands.push_back(BindCondition(operand, place, name.c_str()));
+  Place next = place;
+  // The conjuncts of a filter have no order, and the planner applies the simple ones first.
+  const bool is_ordered = name == "OR" || place.windows != nullptr || !place.guards.empty();
+  for (const Syntax& operand : node["args"].children) {
+    const ExpressionPtr bound = operands.emplace_back(BindCondition(operand, next, name.c_str()));
+    if (is_ordered)
+      next.guards.push_back(GuardFrom(operand, name == "OR" ? bound : MakeNot(bound), false));
+  }
   Expression::Kind kind = name == "AND"  ? Expression::Kind::kAnd
                           : name == "OR" ? Expression::Kind::kOr
                                          : Expression::Kind::kNot;
@@ -173,14 +178,18 @@ ExpressionPtr Binder::BindCase(const Syntax& node, const Place& place) {
   ExpressionPtr operand;
   if (node["arg"]) operand = typing_.Resolve(node, BindExpression(node["arg"], place));
   Expressions conditions, results;
+  Place next = place;
+  if (operand != nullptr) next.guards.push_back(GuardFrom(node["arg"], MakeBoolean(true), true));
   for (const Syntax& branch : node["args"].children) {
     const Syntax& when = branch["expr"];
     conditions.push_back(operand != nullptr
-                             ? typing_.Compare(when, kEqual, operand, BindExpression(when, place))
-                             : BindCondition(when, place, "CASE/WHEN"));
-    results.push_back(BindExpression(branch["result"], place));
+                             ? typing_.Compare(when, kEqual, operand, BindExpression(when, next))
+                             : BindCondition(when, next, "CASE/WHEN"));
+    next.guards.push_back(GuardFrom(when, conditions.back(), true));
+    results.push_back(BindExpression(branch["result"], next));
+    next.guards.back() = GuardFrom(when, conditions.back(), false);
   }
-  results.push_back(node["defresult"] ? BindExpression(node["defresult"], place)
+  results.push_back(node["defresult"] ? BindExpression(node["defresult"], next)
                                       : MakeConstant(Type::kUnknown, {}));
   results = typing_.Unify(node, std::move(results), "CASE");
   Expressions arguments;
@@ -189,6 +198,17 @@ ExpressionPtr Binder::BindCase(const Syntax& node, const Place& place) {
     arguments.push_back(results[i]);
   }
   return typing_.Operation(node, Expression::Kind::kCase, std::move(arguments));
+}
+
+ExpressionPtr Binder::BindCoalesce(const Syntax& node, const Place& place) {
+  Expressions operands;
+  Place next = place;
+  for (const Syntax& operand : node["args"].children) {
+    const ExpressionPtr bound = operands.emplace_back(BindExpression(operand, next));
+    next.guards.push_back(GuardFrom(operand, MakeIsNull(typing_.Resolve(operand, bound)), true));
+  }
+  return typing_.Operation(node, Expression::Kind::kCoalesce,
+                           typing_.Unify(node, std::move(operands), "COALESCE"));
 }
 
 ExpressionPtr Binder::BindSubscripts(const Syntax& node, const Place& place) {

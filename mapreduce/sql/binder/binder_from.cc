@@ -56,9 +56,6 @@ Binder::From Binder::BindFromItem(const Syntax& item, const Place* outer) {
   } else if (auto call = PrefixOfCall(item, query_, diagnostics_)) {
     name = FunctionOfRange(item);
     if (item["ordinality"]) diagnostics_.Refuse(item, "WITH ORDINALITY for " + name);
-    for (const Syntax& argument : CallOf(item)["args"].children) {
-      if (argument.kind == "ParamRef") BindParameter(argument);
-    }
     from = BindTable(item, call->prefix, call->pairs);
   } else {
     diagnostics_.Refuse(item, absl::StrCat("function ", FunctionOfRange(item), " in FROM"));
@@ -142,7 +139,9 @@ Binder::From Binder::BindScan(const std::string& prefix, ScanSource source) {
     bool hidden = from.scope.columns.size() >= visible;
     from.scope.columns.push_back(
         {"", column.name, catalog_.Reference(catalog_.Add(column.name, column.type)), hidden});
-    if (column.untyped) typing_.MarkUntyped(from.scope.columns.back().value->number, column.name);
+    const uint32_t number = from.scope.columns.back().value->number;
+    if (column.untyped) typing_.MarkUntyped(number, column.name);
+    if (column.inferred_text && column.type == Type::kText) typing_.MarkInferredText(number);
   }
   from.relation = MakeRelation(TableScan{prefix, std::move(source), first});
   return from;
@@ -168,8 +167,7 @@ Binder::From Binder::BindTableFunction(const Syntax& range, const Place* outer) 
       BindSetReturningCall(call, function, BindList(call["args"], place), typing_, diagnostics_);
   if (!CountRelation(call)) return {};
   const bool is_scalar = bound.columns.size() == 1;
-  bound.step.ordinality = range["ordinality"].present;
-  if (bound.step.ordinality) bound.columns.emplace_back("ordinality", Type::kBigint);
+  if (range["ordinality"]) bound.columns.emplace_back("ordinality", Type::kBigint);
   From from;
   Unnesting unnesting{from.relation, std::move(bound.step)};
   for (const auto& [name, type] : bound.columns) {
@@ -178,6 +176,7 @@ Binder::From Binder::BindTableFunction(const Syntax& range, const Place* outer) 
     from.scope.columns.push_back(
         {"", name.empty() ? table : name, catalog_.Reference(unnesting.columns.back())});
   }
+  if (!range["ordinality"]) unnesting.columns.push_back(catalog_.Add("ordinality", Type::kBigint));
   // The table's name also stands for its only column.
   if (is_scalar)
     from.scope.columns.push_back({"", table, from.scope.columns[0].value, /*hidden=*/true});

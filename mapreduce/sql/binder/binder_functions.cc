@@ -64,7 +64,6 @@ ExpressionPtr Binder::BindParameter(const Syntax& node) {
     return diagnostics_.Fail(node, absl::StrCat("there is no parameter $", number, ": ",
                                                 query_.parameters.size(), " are given"));
   }
-  parameters_used_ = std::max(parameters_used_, number);
   const std::optional<std::string>& text = query_.parameters[number - 1];
   return text ? Literal(*text) : MakeConstant(Type::kUnknown, {});
 }
@@ -127,7 +126,13 @@ ExpressionPtr Binder::BindFunction(const Syntax& node, const Place& place) {
   if (node["agg_star"] || node["agg_distinct"] || node["agg_order"] || node["agg_filter"])
     return diagnostics_.Refuse(node, "aggregate function " + name);
   if (IsSetReturning(name)) return BindSetReturning(node, name, place);
-  Expressions arguments = BindList(node["args"], place);
+  if (name == "to_json" || name == "row_to_json") name = "to_jsonb";
+  Expressions arguments = BindArguments(node, name, place);
+  if (arguments.size() == 2 && (name == "round" || name == "trunc") &&
+      arguments[0]->type == Type::kDouble)
+    name = absl::StrCat("(", name, ")");
+  if (name == "to_char" && !arguments.empty() && arguments[0]->type == Type::kUnknown)
+    arguments[0] = typing_.Cast(node, arguments[0], Type::kTimestampTz);
   if (name == "now" && arguments.empty()) return BindClock(node, "SVFOP_CURRENT_TIMESTAMP");
   if (name == "date" && arguments.size() == 1) return typing_.Cast(node, arguments[0], Type::kDate);
   if (name.starts_with("json_") && !FindFunctions("jsonb" + name.substr(4)).empty())
@@ -169,9 +174,14 @@ ExpressionPtr Binder::BindAggregate(const Syntax& node, const std::string& name,
 }
 
 AggregateCall Binder::BindCall(const Syntax& node, const std::string& name, const Place& place) {
-  AggregateCall call{name, BindList(node["args"], place),
-                     BindOrder(node["agg_order"], place, nullptr)};
-  if (node["agg_filter"]) call.filter = BindCondition(node["agg_filter"], place, "FILTER");
+  AggregateCall call{name};
+  Place filtered = place;
+  if (const Syntax& filter = node["agg_filter"]) {
+    call.filter = BindCondition(filter, place, "FILTER");
+    filtered.guards.push_back(GuardFrom(filter, call.filter, true));
+  }
+  call.arguments = BindArguments(node, name, filtered);
+  call.order = BindOrder(node["agg_order"], filtered, nullptr);
   call.star = node["agg_star"].number != 0;
   call.distinct = node["agg_distinct"].number != 0;
   call.within_group = node["agg_within_group"].number != 0;
@@ -205,7 +215,8 @@ ExpressionPtr Binder::BindSetReturning(const Syntax& node, const std::string& na
                                "write FROM t, " + name + "(...) e");
   }
   const uint32_t column = catalog_.Add(name, call.columns[0].second);
-  *place.expansion = {nullptr, std::move(call.step), {column}};
+  *place.expansion = {
+      nullptr, std::move(call.step), {column, catalog_.Add("ordinality", Type::kBigint)}};
   return catalog_.Reference(column);
 }
 

@@ -188,6 +188,7 @@ void Binder::ApplyGrouping(const Syntax& select, Clauses* clauses) {
   for (PendingJoin& pending : clauses->output_joins) {
     std::ranges::for_each(pending.join.conditions, rewrite);
     std::ranges::for_each(pending.outer.values, rewrite);
+    if (pending.outer.guard != nullptr) rewrite(pending.outer.guard);
   }
   clause = "havingClause";
   if (clauses->having != nullptr) rewrite(clauses->having);

@@ -90,6 +90,8 @@ Binder::From Binder::BindJoin(const Syntax& join, const Place* outer) {
     return left;
   }
   From right = BindRightSide(left, item, outer);
+  if (type == "JOIN_LEFT" || type == "JOIN_FULL") MarkRows(&right);
+  if (type == "JOIN_RIGHT" || type == "JOIN_FULL") MarkRows(&left);
   Joined joined{KindOfJoin(type), left.relation, right.relation, BindUsing(join, &left, &right)};
   left.scope.Append(item, right.scope, diagnostics_);
   if (join["quals"]) joined.conditions = bind_on();

@@ -20,21 +20,32 @@ std::vector<uint32_t> PositionsOfAll(const Expressions& wanted, const Expression
   return positions;
 }
 
+// Also in a WITH query that is not used, and therefore not bound.
+size_t HighestParameter(const Syntax& node) {
+  size_t highest = node.kind == "ParamRef" ? static_cast<size_t>(node["number"].number) : 0;
+  for (const Syntax& child : node.children) highest = std::max(highest, HighestParameter(child));
+  return highest;
+}
+
 }  // namespace
 
 LogicalQuery Binder::Bind(const Syntax& select) {
   Selected selected = BindSelect(select, nullptr);
   if (selected.values.empty()) diagnostics_.Fail(select, "the query selects no column");
   if (!selected.relation->free.empty()) diagnostics_.Refuse(select, "this use of a column");
-  if (parameters_used_ < query_.parameters.size()) {
-    diagnostics_.Fail(
-        select, absl::StrCat(query_.parameters.size(), " parameters are given, but the query uses ",
-                             parameters_used_));
+  if (const size_t used = HighestParameter(select); used < query_.parameters.size()) {
+    diagnostics_.Fail(select, absl::StrCat(query_.parameters.size(),
+                                           " parameters are given, but the query uses ", used));
   }
   LogicalQuery query{
       std::move(catalog_),           selected.relation,  {}, std::move(selected.names),
       std::move(selected.group_key), std::move(starred_)};
-  for (const ExpressionPtr& value : selected.values) query.columns.push_back(value->number);
+  for (const ExpressionPtr& value : selected.values) {
+    query.columns.push_back(value->number);
+    // A stored result declares its types, so its readers cannot be warned later.
+    if (options_.stores_result) typing_.NoteOrdered(*value);
+  }
+  query.ordered_texts = typing_.ordered_texts();
   return query;
 }
 
@@ -82,6 +93,7 @@ Binder::Selected Binder::BindSelect(const Syntax& select, const Place* outer) {
 Binder::Selected Binder::BindSimpleSelect(const Syntax& select, const Place* outer) {
   From from = BindFromList(select["fromClause"], outer);
   Clauses clauses{{&typing_, &catalog_, &diagnostics_}, {&typing_, &catalog_, &diagnostics_}};
+  clauses.aggregates.KeepOrderOf(from.relation);
   Selected& selected = clauses.selected;
   selected.relation = BindWhere(select["whereClause"], {&from.scope, outer}, from.relation);
   const Place having{
@@ -105,9 +117,10 @@ Binder::Selected Binder::BindSimpleSelect(const Syntax& select, const Place* out
   if (!clauses.aggregates.empty() || select["groupClause"] || clauses.having != nullptr)
     ApplyGrouping(select, &clauses);
   if (diagnostics_.failed()) return {};
-  selected.relation = Attach(select, selected.relation, std::move(clauses.output_joins));
+  const Expressions filters = clauses.having ? Conjuncts(clauses.having) : Expressions();
+  selected.relation = Attach(select, selected.relation, std::move(clauses.output_joins), filters);
   if (clauses.having != nullptr)
-    selected.relation = MakeRelation(Selection{selected.relation, Conjuncts(clauses.having)});
+    selected.relation = MakeRelation(Selection{selected.relation, filters});
   selected.relation = clauses.windows.Apply(selected.relation);
   if (clauses.expansion) {
     clauses.expansion->input = selected.relation;
@@ -273,10 +286,12 @@ void Binder::ApplyDistinct(const Syntax& select, Clauses* clauses) {
 
 void Binder::ComputeColumns(Selected* selected) {
   Computation computation{selected->relation};
+  ColumnSet taken;
   for (size_t i = 0; i < selected->values.size(); ++i) {
     ExpressionPtr& value = selected->values[i];
+    // A repeated column gets its own number, because a grouping set may have only one of the two.
     if (value->kind == Expression::Kind::kColumn &&
-        selected->relation->columns.contains(value->number))
+        selected->relation->columns.contains(value->number) && taken.insert(value->number).second)
       continue;
     uint32_t column = catalog_.Add(selected->names[i], value->type);
     typing_.InheritUntyped(column, *value);

@@ -49,8 +49,13 @@ Binder::Selected Binder::BindValues(const Syntax& lists, const Place* outer) {
   ConstantRows constants;
   for (size_t i = 0; i < rows[0].values.size(); ++i)
     constants.columns.push_back(catalog_.Add(rows[0].names[i], rows[0].values[i]->type));
-  for (Selected& row : rows) constants.source.rows.push_back(std::move(row.values));
-  return {MakeRelation(constants), catalog_.References(constants.columns), rows[0].names};
+  const Expressions values = catalog_.References(constants.columns);
+  constants.columns.push_back(catalog_.Add("ordinality", Type::kBigint));
+  for (Selected& row : rows) {
+    row.values.push_back(MakeBigint(std::ssize(constants.source.rows)));
+    constants.source.rows.push_back(std::move(row.values));
+  }
+  return {MakeRelation(constants), values, rows[0].names};
 }
 
 Binder::Selected Binder::BindSetOperation(const Syntax& select, const Place* outer) {

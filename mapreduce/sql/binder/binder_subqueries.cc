@@ -3,6 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/sql/binder/binder.h"
+#include "mapreduce/sql/binder/set_returning.h"
+#include "mapreduce/sql/logical/failures.h"
 #include "mapreduce/sql/logical/lift_correlations.h"
 #include "proto/foundation/encoding/bytes.h"
 
@@ -20,18 +22,73 @@ RelationPtr ForExistence(const RelationPtr& relation) {
              : relation;
 }
 
+// Whether the expression has a window function or a set-returning function.
+bool FollowsSubqueries(const Syntax& node) {
+  if (node.kind == "FuncCall" &&
+      (node["over"] || IsSetReturning(node["funcname"].Strings().back())))
+    return true;
+  return node.kind != "SelectStmt" && std::ranges::any_of(node.children, FollowsSubqueries);
+}
+
+// The operator below the computed columns of a SELECT.
+const Relation& BelowResult(const Relation& relation) {
+  const auto* computation = std::get_if<Computation>(&relation.op);
+  return computation != nullptr ? *computation->input : relation;
+}
+
 }  // namespace
 
-Binder::PendingJoin Binder::Decorrelate(Joined join, const ColumnSet& outer) {
-  if (std::optional<Lifted> lifted = LiftCorrelations(join.right, outer, &catalog_)) {
+ExpressionPtr Binder::GuardFrom(const Syntax& node, ExpressionPtr condition, bool is_true) {
+  if (FollowsSubqueries(node)) return nullptr;
+  condition =
+      MakeOperation(Expression::Kind::kCoalesce, {std::move(condition), MakeBoolean(false)});
+  return is_true ? condition : MakeNot(condition);
+}
+
+ExpressionPtr Binder::GuardOf(const Place& place) const {
+  // A guard may fail for the rows that an earlier one excludes.
+  const Expressions usable(place.guards.begin(), std::ranges::find(place.guards, nullptr));
+  return usable.empty() || !options_.guards ? nullptr : AllOf(usable);
+}
+
+bool Binder::MayLift(const Relation& subquery, const ColumnSet& outer, const ExpressionPtr& guard) {
+  const bool fails =
+      options_.guards && CanFail(subquery, outer, /*in_conditions=*/guard != nullptr);
+  has_guards_ |= fails;
+  return options_.lifts && !fails;
+}
+
+Binder::PendingJoin Binder::Decorrelate(Joined join, const ColumnSet& outer,
+                                        const ExpressionPtr& guard) {
+  // A second match is an error, which a row must not cause if the guard excludes it.
+  const bool counts_rows = guard != nullptr && join.kind == JoinKind::kSingle;
+  has_guards_ |= counts_rows;
+  const bool may_lift = MayLift(*join.right, outer, guard);
+  if (auto lifted = may_lift ? LiftCorrelations(join.right, outer, &catalog_) : std::nullopt) {
     join.right = lifted->relation;
     join.conditions.insert(join.conditions.begin(), lifted->conditions.begin(),
                            lifted->conditions.end());
+    if (counts_rows) join.conditions.push_back(guard);
     return {std::move(join)};
   }
   const ColumnSet read = Intersection(join.right->free, outer);
   const std::vector<uint32_t> columns(read.begin(), read.end());
-  return {std::move(join), {columns, catalog_.References(columns)}};
+  return {std::move(join),
+          {columns, catalog_.References(columns), may_lift && !counts_rows ? nullptr : guard}};
+}
+
+// The subquery runs in any case. The guard covers the expressions over its aggregates, and the
+// error of a second row.
+Binder::Subquery Binder::GuardUncorrelated(Joined join, Expressions values,
+                                           const ExpressionPtr& guard) {
+  has_guards_ = true;
+  if (std::optional<Lifted> lifted = LiftAggregate(join.right, {}, &values, &catalog_)) {
+    join.right = lifted->relation;
+  } else if (const auto* top = std::get_if<Ordering>(&join.right->op); !top || top->limit > 1) {
+    join.right = MakeRelation(Ordering{.input = join.right, .limit = 2});
+    join.conditions = {guard};
+  }
+  return {{std::move(join)}, std::move(values)};
 }
 
 RelationPtr Binder::Attach(const Syntax& at, RelationPtr left, PendingJoins joins,
@@ -60,13 +117,16 @@ Binder::Subquery Binder::BindSubselect(const Syntax& node, const Place& place, U
   if (diagnostics_.failed()) return {};
   Joined join{use == Use::kScalar ? JoinKind::kSingle : JoinKind::kMark, nullptr, rows.relation};
   const ColumnSet outer = Intersection(rows.relation->free, place.scope->Columns());
+  const ExpressionPtr guard = GuardOf(place);
+  if (outer.empty() && guard != nullptr && use == Use::kScalar)
+    return GuardUncorrelated(std::move(join), rows.values, guard);
   if (outer.empty()) return {{std::move(join)}, rows.values};
   if (use == Use::kExists) join.right = ForExistence(join.right);
-  if (use == Use::kScalar) {
+  if (use == Use::kScalar && MayLift(BelowResult(*join.right), outer, guard)) {
     if (std::optional<Lifted> lifted = LiftAggregate(join.right, outer, &rows.values, &catalog_))
       return {{{JoinKind::kSingle, nullptr, lifted->relation, lifted->conditions}}, rows.values};
   }
-  return {Decorrelate(std::move(join), outer), rows.values};
+  return {Decorrelate(std::move(join), outer, guard), rows.values};
 }
 
 ExpressionPtr Binder::BindSubquery(const Syntax& node, const Place& place) {
@@ -106,9 +166,17 @@ ExpressionPtr Binder::BindAny(const Syntax& node, const Place& place) {
   if (all) outcomes ^= kLess | kEqual | kGreater;
   const Subquery subquery = BindSubselect(node, place, Use::kAny);
   // The join precedes window functions and set-returning functions.
-  const Expressions operands =
-      BindRow(node["testexpr"], {place.scope, place.outer, "the operand of IN, ANY or ALL",
-                                 place.joins, place.aggregates, place.input_joins});
+  Place early{place.scope, place.outer,      "the operand of IN, ANY or ALL",
+              place.joins, place.aggregates, place.input_joins};
+  early.guards = place.guards;
+  Expressions operands = BindRow(node["testexpr"], early);
+  for (ExpressionPtr& operand : operands) {
+    const ExpressionPtr guard = CanFail(*operand) ? GuardOf(place) : nullptr;
+    if (guard == nullptr) continue;
+    has_guards_ = true;
+    operand =
+        MakeOperation(Expression::Kind::kCase, {guard, operand, MakeConstant(operand->type, {})});
+  }
   if (operands.size() == 1 && subquery.values.size() != 1)
     return diagnostics_.Fail(node, "the subquery must return one column");
   const ExpressionPtr comparison = CompareRows(node, outcomes, operands, subquery.values);

@@ -61,6 +61,7 @@ ExpressionPtr Binder::BindWindowCall(const Syntax& node, const std::string& name
   inner.clause = "a window function";
   inner.windows = nullptr;
   inner.expansion = nullptr;
+  inner.guards.clear();
   AggregateCall call = BindCall(node, name, inner);
   const WindowDefinition window = BindWindow(node["over"], *place.named_windows, inner);
   if (diagnostics_.failed()) return MakeConstant(Type::kUnknown, {});

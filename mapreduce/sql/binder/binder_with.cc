@@ -4,6 +4,7 @@
 
 #include "mapreduce/sql/binder/binder.h"
 #include "mapreduce/sql/binder/tables.h"
+#include "mapreduce/sql/logical/implied_order.h"
 
 namespace kvd::sql {
 namespace {
@@ -76,6 +77,16 @@ Binder::From Binder::UseShared(const From& shared) {
     typing_.InheritUntyped(use.columns.back(), *column.value);
     from.scope.columns.push_back({"", column.name, catalog_.Reference(use.columns.back())});
   }
+  use.order = ImpliedOrder(*shared.relation, catalog_);
+  ColumnSet read;
+  for (const SortKey& key : use.order) AddColumns(*key.expression, &read);
+  for (uint32_t column : read) {
+    if (std::ranges::count(use.sources, column) != 0) continue;
+    use.sources.push_back(column);
+    use.columns.push_back(catalog_.Add(catalog_.names[column], catalog_.types[column]));
+  }
+  for (SortKey& key : use.order)
+    key.expression = ReplaceColumns(key.expression, use.sources, catalog_.References(use.columns));
   from.relation = MakeRelation(std::move(use));
   return from;
 }

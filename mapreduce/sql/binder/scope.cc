@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 #include "proto/types/table_descriptor.h"
 
 namespace kvd::sql {
@@ -15,6 +16,14 @@ namespace {
 
 bool IsVisible(const ScopeColumn& column, const std::string& table) {
   return table.empty() ? !column.merged : column.table == table;
+}
+
+// Higher is better; 0: the names differ. The parser folds only ASCII letters, so a capital among
+// them shows that the name was quoted.
+int RankOfMatch(const std::string& column, const std::string& name) {
+  if (column == name) return 3;
+  if (MatchesLoosely(column, name)) return 2;
+  return std::ranges::none_of(name, absl::ascii_isupper) && EqualsInAnyCase(column, name) ? 1 : 0;
 }
 
 }  // namespace
@@ -35,9 +44,9 @@ ExpressionPtr Scope::Find(const Syntax& at, const std::string& table, const std:
   std::vector<const ScopeColumn*> found;
   for (const ScopeColumn& column : columns) {
     if (!IsVisible(column, table)) continue;
-    int rank = column.name == name ? 2 : MatchesLoosely(column.name, name) ? 1 : 0;
+    int rank = RankOfMatch(column.name, name);
     if (rank == 0) continue;
-    rank += column.hidden ? 0 : 2;
+    rank += column.hidden ? 0 : 3;
     if (rank > best) found.clear();
     if (rank >= best) found.push_back(&column);
     best = std::max(best, rank);

@@ -19,6 +19,7 @@ std::optional<ExpandStep::Kind> KindOfSetReturning(const std::string& name) {
            {"each_text", kMembers},
            {"object_keys", kKeys}});
   if (name == "generate_series") return kSeries;
+  if (name == "regexp_split_to_table") return kElements;
   if (!name.starts_with("json_") && !name.starts_with("jsonb_")) return std::nullopt;
   for (const auto& [suffix, kind] : kJsonFunctions) {
     if (suffix == name.substr(name.find('_') + 1)) return kind;
@@ -57,7 +58,13 @@ bool IsSetReturning(const std::string& name) { return KindOfSetReturning(name).h
 SetReturningCall BindSetReturningCall(const Syntax& at, const std::string& name,
                                       Expressions arguments, Typing& typing,
                                       Diagnostics& diagnostics) {
-  ExpandStep step{KindOfSetReturning(name).value(), {}, name.ends_with("_text")};
+  ExpandStep step{KindOfSetReturning(name).value(), {}, name.ends_with("_text"), true};
+  if (name == "regexp_split_to_table") {
+    // The scalar function of this name returns the parts as a JSON array.
+    step.arguments = {typing.Call(at, name, std::move(arguments))};
+    step.as_text = true;
+    return {step, {{"", Type::kText}}};
+  }
   if (step.kind == ExpandStep::Kind::kSeries) {
     step.arguments = SeriesArguments(at, std::move(arguments), typing, diagnostics);
     return {step, {{"", diagnostics.failed() ? Type::kBigint : step.arguments[0]->type}}};

@@ -11,7 +11,7 @@
 namespace kvd::sql {
 
 struct SetReturningCall {
-  ExpandStep step;
+  ExpandStep step;  // with ordinality, which the planner drops if no operator reads it
   std::vector<std::pair<std::string, Type>> columns;  // one without a name takes its table's
 };
 

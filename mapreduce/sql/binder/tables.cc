@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::sql {
 namespace {
@@ -71,6 +72,7 @@ std::vector<ScanColumn> ColumnsOf(const TableDescriptor& descriptor) {
     if (i >= columns.size() || columns[i].name != known.name) continue;
     columns[i].type = known.empty ? Type::kUnknown : FindType(known.type).value_or(Type::kText);
     columns[i].doubt = DoubtOf(known, is_json);
+    columns[i].inferred_text = !known.declared && !known.empty && known.type == "text";
   }
   return columns;
 }
@@ -93,9 +95,7 @@ Type TypeForBoth(Type a, Type b) {
 // files may differ in case.
 ScanColumn* FindColumn(const std::string& name, const std::vector<ScanColumn>& own, bool any_case,
                        std::span<ScanColumn> earlier) {
-  auto similar = [&name](const ScanColumn& other) {
-    return absl::EqualsIgnoreCase(other.name, name);
-  };
+  auto similar = [&name](const ScanColumn& other) { return EqualsInAnyCase(other.name, name); };
   auto found = std::find_if(earlier.begin(), earlier.end(),
                             [&name](const ScanColumn& other) { return other.name == name; });
   if (found == earlier.end() && any_case && std::count_if(own.begin(), own.end(), similar) == 1)
@@ -119,6 +119,7 @@ void AddPart(const TablePart& part, ScanSource* source) {
     Type type = TypeForBoth(same->type, column.type);
     bool differ = same->type != column.type && std::min(same->type, column.type) != Type::kUnknown;
     same->untyped |= column.untyped || (differ && type == Type::kText);
+    same->inferred_text |= column.inferred_text;
     if (same->type == Type::kUnknown) {
       same->doubt = column.doubt;
     } else if (column.type != Type::kUnknown && same->doubt != column.doubt) {

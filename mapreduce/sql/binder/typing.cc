@@ -77,15 +77,15 @@ std::string Signature(std::string_view name, const Expressions& arguments, bool 
                       types.back());
 }
 
-bool HasText(const Expressions& operands) {
-  return std::any_of(operands.begin(), operands.end(),
-                     [](const ExpressionPtr& item) { return item->type == Type::kText; });
+bool HasType(const Expressions& operands, Type type) {
+  return std::ranges::count(operands, type, &Expression::type) != 0;
 }
 
 // `equality`: the operands are only tested for it. By any other operator, a quoted number would be
 // compared as text, in which 9 follows 10.
 std::string CastHint(const Expressions& operands, bool equality = false) {
-  if (!HasText(operands)) return ": add a cast";
+  if (HasType(operands, Type::kJson)) return kJsonHint;
+  if (!HasType(operands, Type::kText)) return ": add a cast";
   bool has_number = std::any_of(operands.begin(), operands.end(), [](const ExpressionPtr& item) {
     return item->kind == Expression::Kind::kConstant && item->type == Type::kBigint;
   });
@@ -143,11 +143,21 @@ ExpressionPtr Typing::Cast(const Syntax& at, const ExpressionPtr& operand, Type 
   bool untyped = operand->kind == Expression::Kind::kColumn && untyped_.contains(operand->number);
   if (operand->type == type && untyped && at.kind == "TypeCast")
     return MakeOperation(Expression::Kind::kCoalesce, {operand});
+  if (operand->type == Type::kText && type == Type::kText && at.kind == "TypeCast" &&
+      operand->kind != Expression::Kind::kConstant) {
+    // A copy, because a plan must still recognise the expression, for example as a group's key.
+    auto copy = std::make_shared<const Expression>(*operand);
+    return cast_texts_[copy.get()] = copy;
+  }
   if (operand->type == type) return operand;
   if (operand->type == Type::kUnknown) {
     if (operand->value.is_null()) return MakeConstant(type, {});
     Value value = ParseValue(type, operand->bytes, context_);
-    if (context_.failed()) return diagnostics_.Fail(at, std::exchange(context_.error, ""));
+    if (context_.failed()) {
+      const bool is_implicit_json = type == Type::kJson && at.kind == "A_Expr";
+      return diagnostics_.Fail(
+          at, std::exchange(context_.error, "") + (is_implicit_json ? kJsonHint : ""));
+    }
     return MakeConstant(type, value);
   }
   const Function* cast = FindCast(operand->type, type);
@@ -191,11 +201,30 @@ ExpressionPtr Typing::Sortable(const Syntax& at, const ExpressionPtr& operand) {
                          "\" has no known type to order it by: add a cast such as ::numeric or "
                          "::text, or set its type with kvctl table infer or set-type"));
   }
+  NoteOrdered(*operand);
   if (operand->type != Type::kJson) return Resolve(at, operand);
   return diagnostics_.Refuse(at, "ordering by jsonb", "extract a field with ->> and cast it");
 }
 
+void Typing::AddOrigins(const Expression& value, ColumnSet* origins) const {
+  using enum Expression::Kind;
+  if (value.type != Type::kText || cast_texts_.contains(&value)) return;
+  if (auto found = origins_.find(value.number); value.kind == kColumn && found != origins_.end())
+    origins->insert(found->second.begin(), found->second.end());
+  const bool cleans = value.kind == kCall && (value.function->name.ends_with("trim") ||
+                                              value.function->name.ends_with("replace"));
+  if (value.kind != kCase && value.kind != kCoalesce && !cleans) return;
+  for (const ExpressionPtr& argument : value.arguments) AddOrigins(*argument, origins);
+}
+
+void Typing::InheritOrigins(uint32_t column, const Expression& source) {
+  ColumnSet origins;
+  AddOrigins(source, &origins);
+  if (!origins.empty()) origins_[column].merge(origins);
+}
+
 void Typing::InheritUntyped(uint32_t column, const Expression& source) {
+  InheritOrigins(column, source);
   if (source.kind != Expression::Kind::kColumn) return;
   if (auto found = untyped_.find(source.number); found != untyped_.end())
     untyped_[column] = found->second;
@@ -219,8 +248,12 @@ ExpressionPtr Typing::Call(const Syntax& at, std::string_view name, Expressions 
     std::string signature = Signature(name, arguments, is_operator);
     if (overloads.empty()) return diagnostics_.Refuse(at, signature);
     return diagnostics_.Fail(
-        at, absl::StrCat(signature, best == nullptr ? " does not exist" : " is not unique",
-                         is_operator ? CastHint(arguments) : ListOverloads(overloads)));
+        at,
+        absl::StrCat(signature, best == nullptr ? " does not exist" : " is not unique",
+                     is_operator ? CastHint(arguments) : ListOverloads(overloads),
+                     !is_operator && !name.starts_with("json") && HasType(arguments, Type::kJson)
+                         ? kJsonHint
+                         : ""));
   }
   for (size_t i = 0; i < arguments.size(); ++i)
     arguments[i] = Cast(at, arguments[i], ParameterType(*best, i));

@@ -7,11 +7,17 @@
 #include <string_view>
 
 #include "mapreduce/sql/binder/diagnostics.h"
+#include "mapreduce/sql/expression/analysis.h"
 
 namespace kvd::sql {
 
 // An operand that BETWEEN, NULLIF or CASE repeats counts each time.
 inline constexpr uint32_t kExpressionNodesMax = 5'000;
+
+// Ends an error about a value of jsonb. A cast to text would keep the quotes of a string.
+inline constexpr char kJsonHint[] =
+    ": x #>> '{}' gives a JSON value as text, which can be cast, and kvctl table set-type changes "
+    "the column's type";
 
 class Typing {
  public:
@@ -43,6 +49,15 @@ class Typing {
   // The column has the values of `source`, and is untyped if that is.
   void InheritUntyped(uint32_t column, const Expression& source);
 
+  // A table's column whose values may be numbers or times that its inference could not convert.
+  void MarkInferredText(uint32_t column) { origins_[column] = {column}; }
+  // The column has the values of `source`. InheritUntyped includes this.
+  void InheritOrigins(uint32_t column, const Expression& source);
+  // The operand's order matters. An explicit cast to text shows that the order of text is meant.
+  void NoteOrdered(const Expression& operand) { AddOrigins(operand, &ordered_texts_); }
+  // The marked columns whose values have reached NoteOrdered.
+  const ColumnSet& ordered_texts() const { return ordered_texts_; }
+
   // A function or an operator.
   ExpressionPtr Call(const Syntax& at, std::string_view name, Expressions arguments);
   ExpressionPtr Compare(const Syntax& at, uint32_t outcomes, ExpressionPtr left,
@@ -54,11 +69,16 @@ class Typing {
 
  private:
   ExpressionPtr Fold(const Syntax& at, ExpressionPtr expression);
+  void AddOrigins(const Expression& value, ColumnSet* origins) const;
 
   Diagnostics& diagnostics_;
   std::vector<absl::TimeZone> used_zones_;
   Context context_;
   std::map<uint32_t, std::string> untyped_;  // names by column
+  std::map<uint32_t, ColumnSet> origins_;    // the marked columns that a column has values of
+  ColumnSet ordered_texts_;
+  std::map<const Expression*, ExpressionPtr>
+      cast_texts_;  // the results of explicit casts from text to text
 };
 
 // The outcomes of a comparison operator; 0 for any other name.

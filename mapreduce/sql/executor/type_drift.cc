@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "mapreduce/interface/doubt_counters.h"
+#include "mapreduce/sql/values/figures.h"
 #include "mapreduce/sql/values/scanner.h"
 
 namespace kvd::sql {
@@ -49,8 +50,29 @@ void TypeDrift::OnOtherField(std::string_view name) {
     Count(mapreduce::kOmittedFields, name, kOmittedFieldCountersMax);
 }
 
+void TypeDrift::CheckOrdered(const ScanColumn& column, std::string_view text) {
+  constexpr size_t kSampledValuesMax = 2'000;
+  Sample& sample = samples_[static_cast<size_t>(&column - source_.columns.data())];
+  // A marker for missing values counts once, however often it occurs.
+  if (sample.values == kSampledValuesMax || text.empty() || text == sample.first_word) return;
+  ++sample.values;
+  sample.codes.Add(text);
+  if (sample.codes.holds()) return void(++sample.uncounted);
+  if (sample.uncounted > 0)
+    doubts_[mapreduce::DoubtCounter(mapreduce::kFigures, column.name)] +=
+        std::exchange(sample.uncounted, 0);
+  const bool is_figure = FigureOf(text) != Figure::kNone;
+  if (!is_figure && sample.first_word.empty()) sample.first_word = text;
+  ++doubts_[mapreduce::DoubtCounter(is_figure ? mapreduce::kFigures : mapreduce::kPlainTexts,
+                                    column.name)];
+}
+
 void TypeDrift::Check(const ScanColumn& column, std::string_view text, bool is_text) {
-  if (column.doubt == ScanColumn::Doubt::kText && !is_text)
+  using enum ScanColumn::Doubt;
+  const bool has_room = doubts_.size() < kDriftCountersMax;
+  if ((column.doubt == kOrdered || column.doubt == kOrderedText) && has_room)
+    CheckOrdered(column, text);
+  if ((column.doubt == kText || column.doubt == kOrderedText) && !is_text)
     Count(mapreduce::kUntypedValues, column.name, kDriftCountersMax);
   if (column.doubt == ScanColumn::Doubt::kCut && IsCutBy(column.type, text))
     Count(mapreduce::kCutValues, column.name, kDriftCountersMax);

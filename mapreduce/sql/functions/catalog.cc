@@ -30,6 +30,7 @@ FunctionCatalog BuildFunctionCatalog() {
   AddCasts(catalog);
   AddArithmetic(catalog);
   AddMathFunctions(catalog);
+  AddNumberFormatting(catalog);
   AddTextFunctions(catalog);
   AddLikeOperators(catalog);
   AddRegexFunctions(catalog);
@@ -41,6 +42,7 @@ FunctionCatalog BuildFunctionCatalog() {
   AddDatetimeParsing(catalog);
   AddExtreme(catalog, "greatest", 1);
   AddExtreme(catalog, "least", -1);
+  catalog.Add("(mode)", {}, Type::kBoolean, [](Call&) { return Value(); });  // see OrderedAggregate
   return catalog;
 }
 

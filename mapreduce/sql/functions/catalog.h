@@ -38,6 +38,7 @@ class FunctionCatalog {
 void AddCasts(FunctionCatalog& catalog);
 void AddArithmetic(FunctionCatalog& catalog);
 void AddMathFunctions(FunctionCatalog& catalog);
+void AddNumberFormatting(FunctionCatalog& catalog);
 void AddTextFunctions(FunctionCatalog& catalog);
 void AddLikeOperators(FunctionCatalog& catalog);
 void AddRegexFunctions(FunctionCatalog& catalog);

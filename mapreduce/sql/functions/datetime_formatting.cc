@@ -1,8 +1,11 @@
 // to_char for dates and timestamps.
+#include "absl/strings/str_format.h"
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/functions/datetime_template.h"
 #include "mapreduce/sql/values/datetime.h"
+#include "mapreduce/sql/values/interval.h"
 #include "mapreduce/sql/values/scanner.h"
+#include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::sql {
 namespace {
@@ -99,12 +102,57 @@ Value FormatTime(Call& call) {
   return call.context.arena.Copy(text);
 }
 
+// Each field has the sign of its part of the interval. Nothing for a field of calendar dates.
+std::optional<int64_t> NumberOfField(TemplateField field, const Interval& interval) {
+  using enum TemplateField;
+  const auto micros = static_cast<int64_t>(interval.micros);
+  const int64_t hours = micros / kMicrosPerHour;
+  switch (field) {
+    case kYear: return interval.months / 12;
+    case kShortYear: return interval.months / 12 % 100;
+    case kMonth: return interval.months % 12;
+    case kDay: return interval.days;
+    case kHour24: return hours;
+    case kHour12: return hours % 12 == 0 ? 12 : hours % 12;
+    case kMinute: return micros / kMicrosPerMinute % 60;
+    case kSecond: return micros / kMicrosPerSecond % 60;
+    case kMillisecond: return micros / 1000 % 1000;
+    case kMicrosecond: return micros % kMicrosPerSecond;
+    case kSecondOfDay: return micros / kMicrosPerSecond;
+    default: return std::nullopt;
+  }
+}
+
+Value FormatInterval(Call& call) {
+  using enum TemplateField;
+  const auto& format = Prepared<DatetimeTemplate>(call, call[1].bytes());
+  if (!format.error.empty()) return call.context.Fail(format.error);
+  if (call[1].size == 0) return {};
+  std::string text;
+  for (const TemplateItem& item : format.items) {
+    if (item.field == kLiteral || item.field == kSeparator) {
+      text += item.text;
+      continue;
+    }
+    const std::optional<int64_t> number = NumberOfField(item.field, Interval::Of(call[0]));
+    if (!number)
+      return call.context.Fail("the pattern " + Printable(item.text) +
+                               " is invalid for an interval");
+    // The sign of days and of fractions counts towards their width.
+    const bool is_fraction = item.field == kMillisecond || item.field == kMicrosecond;
+    const int width = item.width + (*number < 0 && !is_fraction && item.field != kDay ? 1 : 0);
+    absl::StrAppendFormat(&text, "%0*d", item.padded || is_fraction ? width : 1, *number);
+  }
+  return call.context.arena.Copy(text);
+}
+
 }  // namespace
 
 void AddDatetimeFormatting(FunctionCatalog& catalog) {
   using enum Type;
   catalog.Add("to_char", {kTimestampTz, kText}, kText, FormatTime<kTimestampTz>);
   catalog.Add("to_char", {kTimestamp, kText}, kText, FormatTime<kTimestamp>);
+  catalog.Add("to_char", {kInterval, kText}, kText, FormatInterval);
 }
 
 }  // namespace kvd::sql

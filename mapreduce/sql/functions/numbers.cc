@@ -4,6 +4,7 @@
 
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/values/numeric.h"
+#include "mapreduce/sql/values/order.h"
 
 namespace kvd::sql {
 namespace {
@@ -120,6 +121,58 @@ Value RoundToScale(Call& call) {
   return RoundNumeric(call[0], IntegerOr(call, 1, 0), kRounding, call.context);
 }
 
+// A double has 15 reliable digits. Zeros in place of further ones would be a wrong result.
+template <Rounding kRounding>
+Value RoundDoubleToScale(Call& call) {
+  constexpr int kSignificantDigits = 15;
+  const Value number = DoubleToNumeric(call[0].real, call.context);
+  if (call.context.failed()) return {};
+  if (NumericSign(number) != 0 && call[1].integer > kSignificantDigits - NumericMagnitude(number)) {
+    std::string text;
+    AppendNumeric(number, &text);
+    return call.context.Fail("value out of range: " + text + " with " +
+                             std::to_string(call[1].integer) +
+                             " decimals exceeds the 15 digits of double precision; a cast to "
+                             "numeric pads it with zeros");
+  }
+  return RoundNumeric(number, call[1].integer, kRounding, call.context);
+}
+
+// (operand, one bound, the other bound, count). `position` returns the bucket from 0 of an operand
+// between the bounds.
+template <Type kType>
+Value WidthBucket(Call& call, int64_t (*position)(Call&)) {
+  const int64_t count = call[3].integer;
+  const int direction = Compare(kType, call[2], call[1]);
+  if (count <= 0 || count == INT64_MAX)
+    return call.context.Fail("invalid input: the count of width_bucket must be greater than zero");
+  if (direction == 0)
+    return call.context.Fail("invalid input: the bounds of width_bucket must differ");
+  if (Compare(kType, call[0], call[1]) * direction < 0) return Value::Integer(0);
+  if (Compare(kType, call[0], call[2]) * direction >= 0) return Value::Integer(count + 1);
+  return Value::Integer(std::min(position(call) + 1, count));
+}
+
+Value BucketOfNumeric(Call& call) {
+  return WidthBucket<Type::kNumeric>(call, [](Call& c) -> int64_t {
+    const Value offset = SubtractNumeric(c[0], c[1], c.context);
+    const Value width = SubtractNumeric(c[2], c[1], c.context);
+    const Value scaled = c.context.failed() ? Value() : MultiplyNumeric(offset, c[3], c.context);
+    if (c.context.failed()) return 0;
+    return DivideNumeric(scaled, width, 0, Rounding::kTowardZero, c.context).integer;
+  });
+}
+
+Value BucketOfDouble(Call& call) {
+  if (std::isnan(call[0].real) || !std::isfinite(call[2].real - call[1].real))
+    return call.context.Fail("invalid input: width_bucket needs a number and finite bounds");
+  return WidthBucket<Type::kDouble>(call, [](Call& c) {
+    const auto count = static_cast<double>(c[3].integer);
+    const double position = count * (c[0].real - c[1].real) / (c[2].real - c[1].real);
+    return position < count ? static_cast<int64_t>(position) : c[3].integer;
+  });
+}
+
 void AddForFractions(FunctionCatalog& catalog, std::string_view name, Kernel on_double,
                      Kernel on_numeric) {
   catalog.Add(name, {Type::kDouble}, Type::kDouble, on_double);
@@ -142,6 +195,12 @@ void AddRounding(FunctionCatalog& catalog) {
       RoundToScale<Rounding::kDown>);
   catalog.Add("round", {kNumeric, kBigint}, kNumeric, RoundToScale<Rounding::kHalfAwayFromZero>);
   catalog.Add("trunc", {kNumeric, kBigint}, kNumeric, RoundToScale<Rounding::kTowardZero>);
+  // The binder chooses these, because an overload would also attract integers.
+  catalog.Add("(round)", {kDouble, kBigint}, kNumeric,
+              RoundDoubleToScale<Rounding::kHalfAwayFromZero>);
+  catalog.Add("(trunc)", {kDouble, kBigint}, kNumeric, RoundDoubleToScale<Rounding::kTowardZero>);
+  catalog.Add("width_bucket", {kDouble, kDouble, kDouble, kBigint}, kBigint, BucketOfDouble);
+  catalog.Add("width_bucket", {kNumeric, kNumeric, kNumeric, kBigint}, kBigint, BucketOfNumeric);
   catalog.AddAlias("ceiling", "ceil");
 }
 

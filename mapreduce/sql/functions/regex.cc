@@ -5,6 +5,7 @@
 
 #include "mapreduce/sql/functions/catalog.h"
 #include "mapreduce/sql/functions/characters.h"
+#include "mapreduce/sql/values/jsonb.h"
 #include "mapreduce/sql/values/scanner.h"
 #include "proto/foundation/encoding/bytes.h"
 
@@ -207,6 +208,23 @@ Value RegexSubstr(Call& call) {
   return matches.group(group);
 }
 
+// The parts between the matches, as a JSON array. An empty match separates only within a part.
+Value SplitByRegex(Call& call) {
+  const Regex* regex = PrepareRegex(call, TextOr(call, 2, ""), false);
+  if (regex == nullptr) return {};
+  const std::string_view text = call[0].bytes();
+  std::string parts = "[";
+  size_t begin = 0;
+  for (RegexMatches matches(*regex, text, 1, 0); matches.Next();) {
+    if (matches.begin() == text.size() || matches.end() == begin) continue;
+    AppendJsonString(text.substr(begin, matches.begin() - begin), &parts);
+    parts += ", ";
+    begin = matches.end();
+  }
+  AppendJsonString(text.substr(begin), &parts);
+  return call.context.arena.Copy(parts += ']');
+}
+
 // Expands \1 to \9, \& and \\. Stops when the result is too long.
 void AppendReplacement(std::string_view replacement, const RegexMatches& matches,
                        std::string* out) {
@@ -259,6 +277,7 @@ void AddRegexFunctions(FunctionCatalog& catalog) {
   catalog.Add("!~*", {kText, kText}, kBoolean, [](Call& c) { return TestRegex(c, "i", true); });
   catalog.AddOptional("regexp_like", {kText, kText, kText}, 2, kBoolean,
                       [](Call& c) { return TestRegex(c, TextOr(c, 2, ""), false); });
+  catalog.AddOptional("regexp_split_to_table", {kText, kText, kText}, 2, kJson, SplitByRegex);
   catalog.Add("substring", {kText, kText}, kText, RegexSubstring);
   catalog.AddOptional("regexp_substr", {kText, kText, kBigint, kBigint, kText, kBigint}, 2, kText,
                       RegexSubstr);

@@ -208,7 +208,10 @@ absl::StatusOr<Joined> JoinThroughDomain(Joined join, const OuterValues& outer,
   std::ranges::transform(outer.values, std::back_inserter(keys), DomainKeyOf);
   ColumnSet needed;
   AddColumns(keys, &needed);
-  DomainPusher pusher(SourceOfDomain(join.left, filters, needed), keys, outer.columns, catalog);
+  if (outer.guard != nullptr) AddColumns(*outer.guard, &needed);
+  RelationPtr source = SourceOfDomain(join.left, filters, needed);
+  if (outer.guard != nullptr) source = MakeRelation(Selection{source, {outer.guard}});
+  DomainPusher pusher(source, keys, outer.columns, catalog);
   DomainPusher::Keyed right = pusher.Push(join.right);
   if (!pusher.status().ok()) return pusher.status();
   join.right = right.relation;

@@ -15,6 +15,8 @@ namespace kvd::sql {
 struct OuterValues {
   std::vector<uint32_t> columns;
   Expressions values;
+  // If set, the subquery is evaluated only for the enclosing query's rows for which it is true.
+  ExpressionPtr guard = nullptr;
 };
 
 // Returns an equivalent join whose right side does not read `outer`. `filters` are conditions that

@@ -46,14 +46,14 @@ ColumnSet Yields(const Unnesting& unnesting) {
 }
 
 template <class Op>
-std::vector<RelationPtr> InputsOf(const Op& op) {
+std::vector<RelationPtr> OperandsOf(const Op& op) {
   if constexpr (requires { op.input; }) return {op.input};
   return {};
 }
 
-std::vector<RelationPtr> InputsOf(const Joined& join) { return {join.left, join.right}; }
+std::vector<RelationPtr> OperandsOf(const Joined& join) { return {join.left, join.right}; }
 
-std::vector<RelationPtr> InputsOf(const Concatenation& concatenation) {
+std::vector<RelationPtr> OperandsOf(const Concatenation& concatenation) {
   std::vector<RelationPtr> inputs;
   inputs.reserve(concatenation.branches.size());
   for (const auto& branch : concatenation.branches) inputs.push_back(branch.input);
@@ -105,12 +105,17 @@ struct ExpressionWalk {
 RelationPtr MakeRelation(Relation::Operator op) {
   ColumnSet columns = std::visit([](const auto& alternative) { return Yields(alternative); }, op);
   ColumnSet free = ColumnsReadBy(op);
-  const auto inputs = std::visit([](const auto& alternative) { return InputsOf(alternative); }, op);
+  const auto inputs =
+      std::visit([](const auto& alternative) { return OperandsOf(alternative); }, op);
   for (const RelationPtr& input : inputs)
     std::erase_if(free, [&](uint32_t column) { return input->columns.contains(column); });
   for (const RelationPtr& input : inputs) free.insert(input->free.begin(), input->free.end());
   return std::make_shared<const Relation>(
       Relation{std::move(op), std::move(columns), std::move(free)});
+}
+
+std::vector<RelationPtr> InputsOf(const Relation& relation) {
+  return std::visit([](const auto& op) { return OperandsOf(op); }, relation.op);
 }
 
 void VisitExpressions(Relation::Operator& op, const ExpressionVisitor& visit) {

@@ -22,7 +22,7 @@ using RelationPtr = std::shared_ptr<const Relation>;
 // One row without columns.
 struct SingleRow {};
 
-// VALUES.
+// VALUES. The last column numbers the rows.
 struct ConstantRows {
   RowsSource source;
   std::vector<uint32_t> columns;
@@ -84,6 +84,7 @@ struct SharedRows {
   RelationPtr rows;
   std::vector<uint32_t> sources;  // for each of `columns`: the column of `rows`
   std::vector<uint32_t> columns;
+  std::vector<SortKey> order = {};  // see ImpliedOrder
 };
 
 // Adds the results of window functions to its input.
@@ -112,6 +113,7 @@ struct Relation {
 };
 
 RelationPtr MakeRelation(Relation::Operator op);
+std::vector<RelationPtr> InputsOf(const Relation& relation);
 
 // Visit the expressions of an operator, without those of its inputs. None is null.
 using ExpressionVisitor = std::function<void(ExpressionPtr&)>;
@@ -150,6 +152,8 @@ struct LogicalQuery {
   // Positions in `columns`: the keys of GROUP BY, if they are all there and identify a row.
   std::vector<uint32_t> group_key = {};
   ColumnSet starred = {};  // the columns that * has selected
+  // Columns of tables whose inferred type, text, decides an order or is stored with the result.
+  ColumnSet ordered_texts = {};
 };
 
 }  // namespace kvd::sql

@@ -63,6 +63,8 @@ class Planner {
  private:
   Stream Plan(const RelationPtr& relation, Expressions filters, const ColumnSet& needed) {
     if (!builder_.status().ok()) return {};
+    if (!options_.moves_conditions && !filters.empty())
+      return Filtered(Plan(relation, {}, AlsoReadBy(needed, filters)), filters);
     return std::visit([&](const auto& op) { return this->Plan(op, std::move(filters), needed); },
                       relation->op);
   }
@@ -81,8 +83,8 @@ class Planner {
   }
 
   Stream Plan(const TableScan& scan, const Expressions& filters, const ColumnSet& needed) {
-    Stream stream = builder_.Scan(scan, RangeToScan(scan, filters), AlsoReadBy(needed, filters),
-                                  query_.starred);
+    Stream stream =
+        builder_.Scan(scan, RangeToScan(scan, filters), AlsoReadBy(needed, filters), query_);
     if (stream.shape.scan) size_scan_(&stream);
     return Filtered(std::move(stream), filters);
   }
@@ -93,7 +95,7 @@ class Planner {
     const auto& scan = std::get<TableScan>(computation.input->op);
     const KeyRange ids = RangeOfSuffixes(scan, *computation.key_suffix, later);
     Stream stream = builder_.Scan(scan, RangeToScan(scan, filters).Intersection(ids),
-                                  AlsoReadBy(needed, filters), query_.starred);
+                                  AlsoReadBy(needed, filters), query_);
     Expressions all = filters;
     for (ExpressionPtr filter : later) {
       for (const auto& [column, expression] : computation.columns)
@@ -125,9 +127,13 @@ class Planner {
     return Filtered(std::move(stream), filters);
   }
 
-  Stream Plan(const Unnesting& unnesting, Expressions filters, const ColumnSet& needed) {
+  Stream Plan(Unnesting unnesting, Expressions filters, const ColumnSet& needed) {
     Expressions below = TakeWithin(&filters, unnesting.input->columns);
     ColumnSet above = AlsoReadBy(needed, filters);
+    if (unnesting.step.ordinality && !above.contains(unnesting.columns.back())) {
+      unnesting.step.ordinality = false;
+      unnesting.columns.pop_back();
+    }
     Stream stream =
         Plan(unnesting.input, std::move(below), AlsoReadBy(above, unnesting.step.arguments));
     builder_.Unnest(&stream, unnesting, above);
@@ -173,7 +179,9 @@ class Planner {
       if (aggregation.keys[i]->kind == Expression::Kind::kColumn)
         plain_keys.insert(grouping.columns[i]);
     }
-    Expressions below = plain_keys.empty() ? Expressions() : TakeWithin(&filters, plain_keys);
+    // A group that exists without rows must meet even a constant condition.
+    const bool needs_rows = !plain_keys.empty() && grouping.seeds.empty();
+    Expressions below = needs_rows ? TakeWithin(&filters, plain_keys) : Expressions();
     for (ExpressionPtr& filter : below)
       filter = ReplaceColumns(filter, grouping.columns, aggregation.keys);
     Stream input = Plan(grouping.input, std::move(below), ColumnsReadBy(grouping));
@@ -216,7 +224,8 @@ class Planner {
   }
 
   Stream Plan(const Joined& join, Expressions filters, const ColumnSet& needed) {
-    if (join.kind == JoinKind::kInner) return PlanInnerJoins(join, filters, needed);
+    if (join.kind == JoinKind::kInner && options_.moves_conditions)
+      return PlanInnerJoins(join, filters, needed);
     const bool full = join.kind == JoinKind::kFull;
     Expressions left_filters = full ? Expressions() : TakeWithin(&filters, join.left->columns);
     ColumnSet above = AlsoReadBy(needed, filters);

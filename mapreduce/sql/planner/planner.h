@@ -19,6 +19,7 @@ struct PlanOptions {
   // sample of a parallel sort.
   bool may_rescan = false;
   bool sorts_in_parallel = false;  // requires cluster version 22
+  bool moves_conditions = true;    // see Environment::optimises
 };
 
 // The stages, each after those that it reads. The ranges that they scan do not depend on the sizes.

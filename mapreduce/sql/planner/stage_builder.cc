@@ -116,15 +116,19 @@ void StageBuilder::Keep(Stream* stream, const ColumnSet& needed) const {
 }
 
 Stream StageBuilder::Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed,
-                          const ColumnSet& starred) const {
+                          const LogicalQuery& query) const {
   Stream stream;
   ScanSource source{{}, scan.source.parts, /*reports_fields=*/true};
   for (uint32_t i = 0; i < scan.source.columns.size(); ++i) {
     if (scan.source.columns[i].origin == ScanColumn::Origin::kField)
       source.reports_fields &=
-          needed.contains(scan.first_column + i) && starred.contains(scan.first_column + i);
+          needed.contains(scan.first_column + i) && query.starred.contains(scan.first_column + i);
     if (!needed.contains(scan.first_column + i)) continue;
-    source.columns.push_back(scan.source.columns[i]);
+    ScanColumn::Doubt& doubt = source.columns.emplace_back(scan.source.columns[i]).doubt;
+    if (query.ordered_texts.contains(scan.first_column + i)) {
+      using enum ScanColumn::Doubt;
+      doubt = doubt == kText ? kOrderedText : kOrdered;
+    }
     stream.layout.push_back(scan.first_column + i);
   }
   if (range.Empty()) {

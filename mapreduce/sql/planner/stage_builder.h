@@ -38,7 +38,7 @@ class StageBuilder {
 
   // `needed` are the columns that later operators read.
   Stream Scan(const TableScan& scan, const KeyRange& range, const ColumnSet& needed,
-              const ColumnSet& starred) const;
+              const LogicalQuery& query) const;
   Stream Constants(const ConstantRows& rows) const;
   void Filter(Stream* stream, const Expressions& conditions) const;
   void Compute(Stream* stream, const Computation& computation, const ColumnSet& needed) const;

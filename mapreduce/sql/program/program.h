@@ -20,6 +20,7 @@
 namespace kvd::sql {
 
 inline constexpr uint64_t kNoLimit = INT64_MAX;
+inline constexpr uint32_t kOrderedTextClusterVersion = 25;
 
 struct SortKey {
   ExpressionPtr expression;
@@ -33,12 +34,16 @@ struct ScanColumn {
   Origin origin = Origin::kField;
   // For the binder: it is text only because its tables have no type, or different types, for it.
   bool untyped = false;
+  bool inferred_text = false;  // for the binder: it is text, and nobody has declared that
   // Format 2. The type is inferred, and values that were written later may not fit it.
   enum class Doubt : uint8_t {
     kNone,
     kCut,   // a date or a timestamp, which discards a time of day or a UTC offset
     kText,  // text, which accepts numbers and other JSON values
-    kLast = kText,
+    // These two need kOrderedTextClusterVersion.
+    kOrdered,      // text whose order is wrong if its values are numbers or times
+    kOrderedText,  // both kOrdered and kText
+    kLast = kOrderedText,
   };
   Doubt doubt = Doubt::kNone;
   bool cast_to_json = false;  // format 2: an expression of the stage casts it to jsonb
@@ -94,6 +99,8 @@ struct OrderedAggregate {
     // The percentile of the template `query`, which is never encoded. Its parameter is a
     // percentage, and its last digit can differ from that of kPercentileCont.
     kPercentage,
+    // Its parameter is a call of "(mode)", which makes a store without this kind refuse the stage.
+    kMode,
   };
   Kind kind = Kind::kCountDistinct;
   ExpressionPtr argument;

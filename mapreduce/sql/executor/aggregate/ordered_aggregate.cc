@@ -19,6 +19,7 @@ void OrderedState::Add(const Value& value, int64_t count, bool repeated, int64_t
     case OrderedAggregate::Kind::kPercentage:
     case OrderedAggregate::Kind::kPercentileCont:
     case OrderedAggregate::Kind::kPercentileDisc: return AddRanked(value, count, total, states);
+    case OrderedAggregate::Kind::kMode: return AddCounted(value, count, repeated);
     case OrderedAggregate::Kind::kStringAgg: return AddText(value, count);
     case OrderedAggregate::Kind::kStringAggDistinct: return AddText(value, repeated ? 0 : 1);
   }
@@ -49,6 +50,14 @@ void OrderedState::AddRanked(const Value& value, int64_t count, int64_t total,
   }
 }
 
+// Of equally frequent values, the first one stays.
+void OrderedState::AddCounted(const Value& value, int64_t count, bool repeated) {
+  seen_ = (repeated ? seen_ : 0) + count;
+  if (seen_ <= most_seen_) return;
+  most_seen_ = seen_;
+  state_ = value.has_bytes() ? Value::Bytes(text_ = value.bytes()) : value;
+}
+
 void OrderedState::AddText(const Value& value, int64_t count) {
   for (; count > 0 && text_.size() <= kTextBytesMax; --count) {
     if (seen_++ > 0) text_.append(aggregate_.parameter->bytes);
@@ -60,6 +69,7 @@ Value OrderedState::Take(AccumulatorStates& states, Context& context) {
   int64_t seen = std::exchange(seen_, 0);
   Value state = std::exchange(state_, {});
   std::string text = std::exchange(text_, {});
+  most_seen_ = 0;
   switch (aggregate_.kind) {
     case OrderedAggregate::Kind::kCountDistinct: return Value::Integer(seen);
     case OrderedAggregate::Kind::kSumDistinct:
@@ -68,6 +78,7 @@ Value OrderedState::Take(AccumulatorStates& states, Context& context) {
     case OrderedAggregate::Kind::kPercentage:
     case OrderedAggregate::Kind::kPercentileCont:
     case OrderedAggregate::Kind::kPercentileDisc: return context.arena.Keep(state);
+    case OrderedAggregate::Kind::kMode: return state.has_bytes() ? context.arena.Copy(text) : state;
     case OrderedAggregate::Kind::kStringAgg:
     case OrderedAggregate::Kind::kStringAggDistinct: break;
   }

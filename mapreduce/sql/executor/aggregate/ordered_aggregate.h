@@ -23,10 +23,12 @@ class OrderedState {
 
  private:
   void AddRanked(const Value& value, int64_t count, int64_t total, AccumulatorStates& states);
+  void AddCounted(const Value& value, int64_t count, bool repeated);
   void AddText(const Value& value, int64_t count);
 
   const OrderedAggregate& aggregate_;
   int64_t seen_ = 0;
+  int64_t most_seen_ = 0;  // of the mode, which has the copies of the current value in `seen_`
   Value state_;
   std::string text_;
 };
