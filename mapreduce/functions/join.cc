@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
+#include "mapreduce/functions/join_sides.h"
 #include "mapreduce/functions/parsing/field_reader.h"
 #include "mapreduce/sql/executor/per_key/key_join.h"
 #include "proto/foundation/encoding/bytes.h"
@@ -14,85 +15,28 @@
 namespace kvd::mapreduce {
 namespace {
 
-// What stands in front of a value on its way to join-pairs.
-constexpr char kLeft = 'L';
-constexpr char kRight = 'R';
-
-class JoinSides final : public MapFunction {
+// Emits a row's join field, with the tag of its side and the row as it is stored.
+class RowSides final : public JoinSides {
  public:
-  struct Side {
-    char tag;
-    std::string prefix;
-    // Null: the key behind the prefix is what rows are joined on.
-    std::unique_ptr<FieldReader> on;
-  };
-  // The one with the longer prefix first, in case it begins with the other.
-  JoinSides(Side first, Side second) : sides_{std::move(first), std::move(second)} {}
-
-  absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    for (const Record& record : batch) {
-      absl::Status status = MapOne(record, out);
-      if (!status.ok()) return Blame(status, "join-sides", record);
+  explicit RowSides(ParameterReader* p) : JoinSides("join-sides", 1) {
+    for (const auto& [side, other] : {std::pair("left", "right-"), std::pair("right", "left-")}) {
+      const std::string on = absl::StrCat(side, "-on");
+      const sql::Type type = ColumnTypes(p, other).Of(p->Text(absl::StrCat(other, "on")));
+      auto compile = [&](Compiler* compiler) {
+        return std::vector{compiler->JoinKey({Syntax::Kind::kColumn, p->Text(on)}, type)};
+      };
+      AddSide(p, side, on, p->Text(on).empty() ? Selection::Compile() : compile);
     }
-    return absl::OkStatus();
-  }
-  absl::Status Finish(Emitter* out) override {
-    for (const Side& side : sides_) {
-      if (side.on != nullptr) side.on->CountFields(out);
-    }
-    return absl::OkStatus();
   }
 
  private:
-  absl::Status MapOne(const Record& record, Emitter* out) {
-    for (const Side& side : sides_) {
-      if (record.key.substr(0, side.prefix.size()) != side.prefix) continue;
-      if (side.on != nullptr) return MapRows(side, record, out);
-      return EmitRow(side, record.key.substr(side.prefix.size()), record.value, out);
-    }
-    out->Count("rows_of_neither_side", 1);
-    return absl::OkStatus();
+  absl::Status EmitRow(char tag, std::string_view row, std::span<const std::string_view> values,
+                       Emitter* out) override {
+    return out->Emit(values[0].empty() ? "" : values[0], value_.assign(1, tag).append(row));
   }
 
-  absl::Status MapRows(const Side& side, const Record& record, Emitter* out) {
-    side.on->Open(record);
-    while (true) {
-      absl::StatusOr<bool> more = side.on->Next(&fields_);
-      if (!more.ok() || !*more) return more.status();
-      if (fields_[0].data() == nullptr) {
-        out->Count("rows_without_field", 1);
-        continue;
-      }
-      absl::Status status = EmitRow(side, fields_[0], side.on->row(), out);
-      if (!status.ok()) return status;
-    }
-  }
-
-  absl::Status EmitRow(const Side& side, std::string_view key, std::string_view row, Emitter* out) {
-    value_.assign(1, side.tag);
-    value_.append(row);
-    return out->Emit(key, value_);
-  }
-
-  const Side sides_[2];
   std::string value_;
-  std::vector<std::string_view> fields_;
 };
-
-std::unique_ptr<MapFunction> MakeJoinSides(ParameterReader* p) {
-  auto side = [p](char tag, const char* prefix, const char* on) {
-    JoinSides::Side made{tag, p->Text(prefix), nullptr};
-    if (!p->Text(on).empty())
-      made.on = MakeFieldReader(p, {{on, p->Text(on)}}, std::string(prefix) + "-");
-    return made;
-  };
-  JoinSides::Side left = side(kLeft, "left", "left-on");
-  JoinSides::Side right = side(kRight, "right", "right-on");
-  if (left.prefix == right.prefix) p->Wrong("right", "it must differ from 'left'");
-  bool left_first = left.prefix.size() > right.prefix.size();
-  return left_first ? std::make_unique<JoinSides>(std::move(left), std::move(right))
-                    : std::make_unique<JoinSides>(std::move(right), std::move(left));
-}
 
 // An SQL join in which each side has one column, the value.
 class JoinPairs final : public ReduceFunction, private sql::Consumer {
@@ -119,12 +63,12 @@ class JoinPairs final : public ReduceFunction, private sql::Consumer {
  private:
   absl::Status AddRows(Values* values) {
     for (std::string_view value; values->Next(&value);) {
-      if (!value.starts_with(kLeft) && !value.starts_with(kRight)) {
+      if (!value.starts_with(kLeftTag) && !value.starts_with(kRightTag)) {
         return absl::InvalidArgumentError(
             absl::StrCat("a value of key ", Printable(key_), " was not emitted by join-sides"));
       }
       const sql::Value row = sql::Value::Bytes(value.substr(1));
-      if (absl::Status added = join_->AddRow(value[0] == kRight, {&row, 1}); !added.ok())
+      if (absl::Status added = join_->AddRow(value[0] == kRightTag, {&row, 1}); !added.ok())
         return added;
     }
     return values->status();
@@ -169,7 +113,7 @@ std::vector<Builtin> JoinBuiltins() {
   for (const ParameterInfo& parameter : SideParameters()) sides.push_back(parameter);
   return {
       {"join-sides", "emits the join key of each row of two prefixes, with its side and value",
-       sides, MakeJoinSides},
+       sides, [](ParameterReader* p) { return std::make_unique<RowSides>(p); }},
       {"join-pairs",
        "pairs each left value of a key with each right value",
        {{"kind", "inner", "inner, or left: also keep left values without a match"},

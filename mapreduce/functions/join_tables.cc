@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "mapreduce/functions/builtin.h"
+#include "mapreduce/functions/join_sides.h"
 #include "mapreduce/functions/query/selection.h"
 #include "proto/foundation/encoding/csv.h"
 
@@ -10,79 +11,39 @@ namespace kvd::mapreduce {
 namespace {
 
 // Emits what a row is joined on, with L or R and its selected cells as CSV.
-class TableSides final : public MapFunction {
+class TableSides final : public JoinSides {
  public:
-  explicit TableSides(ParameterReader* p) : keys_(ListIn(p, "left-on").size()) {
-    if (keys_ == 0 || ListIn(p, "right-on").size() != keys_)
+  explicit TableSides(ParameterReader* p) : JoinSides("table-sides", ListIn(p, "left-on").size()) {
+    if (keys() == 0 || ListIn(p, "right-on").size() != keys())
       p->Wrong("right-on", "it must name as many columns as left-on, and at least one");
-    if (p->Text("left") == p->Text("right")) p->Wrong("right", "it must differ from 'left'");
-    for (std::string side : {"left", "right"}) {
-      auto compile = [&](Compiler* compiler) {
-        std::vector<Operand> all;
-        for (const char* list : {"-on", "-select"}) {
-          for (const Syntax& syntax : ListIn(p, side + list)) all.push_back(compiler->Any(syntax));
-        }
-        if (all.size() == keys_) compiler->Wrong("it must name a column");
-        return all;
-      };
-      sides_.push_back({side == "left" ? 'L' : 'R', p->Text(side),
-                        Selection(p, side + "-select", compile, side + "-")});
-    }
-    // One prefix may begin with the other.
-    if (sides_[0].prefix.size() < sides_[1].prefix.size()) std::swap(sides_[0], sides_[1]);
-  }
-
-  absl::Status Map(std::span<const Record> batch, Emitter* out) override {
-    while (!batch.empty()) {
-      Side* side = SideOf(batch[0]);
-      size_t count = 1;
-      while (count < batch.size() && SideOf(batch[count]) == side) ++count;
-      if (side == nullptr) {
-        out->Count("rows_of_neither_side", static_cast<int64_t>(count));
-      } else if (absl::Status status = MapSide(side, batch.first(count), out); !status.ok()) {
-        return status;
-      }
-      batch = batch.subspan(count);
-    }
-    for (Side& side : sides_) side.rows.CountNulls(out);
-    return absl::OkStatus();
-  }
-  absl::Status Finish(Emitter* out) override {
-    for (Side& side : sides_) side.rows.CountFields(out);
-    return absl::OkStatus();
+    AddTable(p, "left", "right-");
+    AddTable(p, "right", "left-");
   }
 
  private:
-  struct Side {
-    char tag;
-    std::string prefix;
-    Selection rows;
-  };
-
-  // Null if the record has neither prefix.
-  Side* SideOf(const Record& record) {
-    for (Side& side : sides_) {
-      if (record.key.starts_with(side.prefix)) return &side;
-    }
-    return nullptr;
+  void AddTable(ParameterReader* p, const std::string& side, const std::string& other) {
+    AddSide(p, side, side + "-select", [&](Compiler* compiler) {
+      Compiler opposite(NumberStyle::kPlain, {}, ColumnTypes(p, other));
+      const std::vector<Syntax> partners = ListIn(p, other + "on");
+      std::vector<Operand> all;
+      for (const Syntax& key : ListIn(p, side + "-on")) {
+        const Operand partner =
+            all.size() < partners.size() ? opposite.Any(partners[all.size()]) : Operand();
+        all.push_back(compiler->JoinKey(key, partner.stored));
+      }
+      for (const Syntax& syntax : ListIn(p, side + "-select")) all.push_back(compiler->Any(syntax));
+      if (all.size() == keys()) compiler->Wrong("it must name a column");
+      return all;
+    });
   }
 
-  absl::Status MapSide(Side* side, std::span<const Record> records, Emitter* out) const {
-    auto emit = [&](const Record&, std::span<const std::string_view> values) {
-      auto on = values.first(keys_);
-      // Null equals nothing.
-      if (side->tag == 'R' && std::count(on.begin(), on.end(), "") > 0) return absl::OkStatus();
-      // JoinCsv would quote a single null, which SQL reads as the empty text.
-      auto cells = values.subspan(keys_);
-      const bool one_null = cells.size() == 1 && cells[0].empty();
-      return out->Emit(JoinCsv(on), side->tag + (one_null ? "" : JoinCsv(cells)));
-    };
-    auto failure = side->rows.ForRows(records, std::ref(emit));
-    return failure ? Blame(failure->status, "table-sides", *failure->record) : absl::OkStatus();
+  absl::Status EmitRow(char tag, std::string_view /*row*/, std::span<const std::string_view> values,
+                       Emitter* out) override {
+    // JoinCsv would quote a single null, which SQL reads as the empty text.
+    auto cells = values.subspan(keys());
+    const bool one_null = cells.size() == 1 && cells[0].empty();
+    return out->Emit(JoinCsv(values.first(keys())), tag + (one_null ? "" : JoinCsv(cells)));
   }
-
-  const size_t keys_;
-  std::vector<Side> sides_;
 };
 
 // Gives each pair that `inner` emits, or each value without it, a key of its own: KEY/NUMBER.

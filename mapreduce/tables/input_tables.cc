@@ -43,12 +43,27 @@ bool SplitsText(const JobSpec& spec, const std::string& side) {
   return false;
 }
 
-void BindLayout(const JobSpec& spec, const std::string& side, const TableLayout& layout,
+// The descriptor for a template that reads the table. The table is complete, so its list of pending
+// operations is free to carry the value of the parameter `types`.
+std::string WithTypes(const TableDescriptor& table) {
+  std::vector<std::string> types;
+  for (const ColumnType& column : table.types) {
+    if (column.type != "text" && column.type != "jsonb")
+      types.push_back(column.name + "=" + column.type);
+  }
+  return EncodeDescriptor(types.empty() ? table : TableDescriptor{table.layout, {JoinCsv(types)}});
+}
+
+void BindLayout(const JobSpec& spec, const std::string& side, const TableDescriptor& table,
                 Code* map) {
+  const TableLayout& layout = table.layout;
   bool has_delimiter = HasParameter(spec, side, "delimiter");
   if (!layout || NamesFormat(spec, side) || (has_delimiter && layout.format != "csv")) return;
   if (layout.format == "text" && SplitsText(spec, side)) return;
   map->parameters[side + "format"] = layout.format == "text" ? "delimited" : layout.format;
+  if (!table.pending.empty() && !has_delimiter && !HasParameter(spec, side, "columns") &&
+      !HasParameter(spec, side, "types"))
+    map->parameters[side + "types"] = *table.pending.begin();
   if (layout.format == "json") return;
   if (!has_delimiter) map->parameters[side + "delimiter"] = std::string(1, layout.delimiter);
   if (!HasParameter(spec, side, "columns"))
@@ -149,7 +164,12 @@ std::string SideOfKey(const JobSpec& spec, std::string_view key) {
 }
 
 absl::StatusOr<std::vector<InputTable>> ChooseTables(const JobSpec& spec,
-                                                     const std::vector<TablePart>& parts) {
+                                                     const std::vector<TablePart>& parts,
+                                                     uint32_t cluster_version) {
+  // Types change the keys of a join, so all stores must know them.
+  constexpr uint32_t kTypedTemplatesClusterVersion = 25;
+  const bool has_types = cluster_version >= kTypedTemplatesClusterVersion &&
+                         ReadsByDescriptor(spec) && spec.map.kind == CodeKind::kBuiltin;
   for (const TablePart& part : parts) {
     if (absl::Status complete = CheckComplete(part); !complete.ok()) return complete;
   }
@@ -165,7 +185,9 @@ absl::StatusOr<std::vector<InputTable>> ChooseTables(const JobSpec& spec,
   for (const TablePart* part : read) {
     status.Update(CheckValid(*part));
     InputTable table{part->range.start, part->prefix,
-                     part->described ? EncodeDescriptor(part->descriptor) : ""};
+                     !part->described ? ""
+                     : has_types      ? WithTypes(part->descriptor)
+                                      : EncodeDescriptor(part->descriptor)};
     bool continues = !copies && !tables.empty() && tables.back().descriptor == table.descriptor &&
                      SideOfKey(spec, tables.back().start) == SideOfKey(spec, table.start);
     if (continues) continue;
@@ -173,6 +195,7 @@ absl::StatusOr<std::vector<InputTable>> ChooseTables(const JobSpec& spec,
     tables.push_back(std::move(table));
   }
   if (!status.ok()) return absl::InvalidArgumentError(status.message());
+  if (bytes > kInputTableBytesMax && has_types) return ChooseTables(spec, parts, 0);
   if (bytes > kInputTableBytesMax)
     return LimitError("the table descriptors of the inputs", kInputTableBytesMax, bytes, "bytes");
   return tables;
@@ -192,7 +215,7 @@ JobSpec BindTables(const JobSpec& spec, const InputTable* table) {
   for (const InputTable& first : spec.tables) sides.emplace(SideOfKey(spec, first.start), &first);
   for (const auto& [side, of] : sides) {
     if (of->descriptor.empty() || (side.empty() && HasSides(spec))) continue;
-    BindLayout(spec, side, DecodeDescriptor(of->descriptor).layout, &bound.map);
+    BindLayout(spec, side, DecodeDescriptor(of->descriptor), &bound.map);
   }
   if (!MapsWith(spec, "table-sides")) return bound;
   for (std::string side : {"left-", "right-"}) {

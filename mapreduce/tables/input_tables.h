@@ -24,7 +24,8 @@ std::vector<KeyRange> InputRanges(const JobSpec& spec);
 // The value of JobSpec::tables. `parts`: those of InputRanges(spec). FAILED_PRECONDITION if a table
 // is incomplete; INVALID_ARGUMENT if the job can't read the tables.
 absl::StatusOr<std::vector<InputTable>> ChooseTables(const JobSpec& spec,
-                                                     const std::vector<TablePart>& parts);
+                                                     const std::vector<TablePart>& parts,
+                                                     uint32_t cluster_version);
 
 // "left-" or "right-" for a key on that side of a join, else empty.
 std::string SideOfKey(const JobSpec& spec, std::string_view key);

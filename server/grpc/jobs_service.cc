@@ -53,10 +53,10 @@ void JobsService::Check(const jobs::JobSpec& spec,
   if (node_->identity().version < kTableDescriptorClusterVersion ||
       !jobs::ReadsByDescriptor(spec) || !Validate(without_limits, jobs::Settings()).ok())
     return check(spec);
-  auto resolve = [resolved = spec, check,
+  auto resolve = [resolved = spec, check, version = node_->identity().version,
                   done](const absl::StatusOr<std::vector<TablePart>>& parts) mutable {
     if (!parts.ok()) return done(parts.status());
-    auto tables = jobs::ChooseTables(resolved, *parts);
+    auto tables = jobs::ChooseTables(resolved, *parts, version);
     if (!tables.ok()) return done(tables.status());
     resolved.tables = *std::move(tables);
     check(resolved);

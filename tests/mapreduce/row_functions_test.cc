@@ -34,7 +34,7 @@ TEST(Fields, OfDelimitedText) {
   EXPECT_EQ(FieldOf(p, "a\tb\r\n"), "b=a");
   EXPECT_EQ(FieldOf(p, "a\t"), "=a");
   EXPECT_EQ(FieldOf(p, "\tb"), "nothing");
-  EXPECT_EQ(FieldOf(p, "a"), "nothing");
+  EXPECT_EQ(FieldOf(p, "a"), "=a");
   EXPECT_EQ(FieldOf(p, ""), "nothing");
   p = {{"key", "3"}, {"delimiter", "|"}};
   EXPECT_EQ(FieldOf(p, "a|b|c"), "c=1");
@@ -63,7 +63,7 @@ TEST(Fields, OfJson) {
             "b\n=2.50");
   EXPECT_EQ(FieldOf(p, R"({"name": true, "order": {"items": [0, {"x": [1]}]}})"),
             R"(true={"x": [1]})");
-  EXPECT_EQ(FieldOf(p, R"({"name": null, "order": {"items": [0, 1]}})"), "nothing");
+  EXPECT_EQ(FieldOf(p, R"({"name": null, "order": {"items": [0, 1]}})"), "=1");
   EXPECT_EQ(FieldOf(p, R"({"name": "x", "order": {"items": [0]}})"), "nothing");
   EXPECT_EQ(FieldOf(p, R"({"name": "x", "order": 5})"), "nothing");
   EXPECT_EQ(FieldOf(p, "[]"), "nothing");
@@ -92,7 +92,9 @@ TEST(Fields, OfJson) {
 TEST(Fields, MissingFieldsAreCountedOrBad) {
   Counters counters;
   Pairs rows = {{"a", "x\ty"}, {"b", "x"}, {"c", "z\tw"}};
-  EXPECT_THAT(Mapped("fields", {{"key", "2"}}, rows, &counters),
+  EXPECT_THAT(Mapped("fields", {{"key", "2"}}, rows),
+              ElementsAre(Pair("y", "1"), Pair("", "1"), Pair("w", "1")));
+  EXPECT_THAT(Mapped("fields", {{"key", "2"}, {"missing", "skip"}}, rows, &counters),
               ElementsAre(Pair("y", "1"), Pair("w", "1")));
   EXPECT_EQ(counters, (Counters{{"rows_without_field", 1}}));
   auto strict = MapPairs("fields", {{"key", "2"}, {"missing", "error"}}, rows);

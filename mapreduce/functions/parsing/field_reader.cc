@@ -10,6 +10,7 @@
 #include "mapreduce/functions/parsing/column_position.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/csv.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -77,7 +78,7 @@ FieldPlace PlaceOf(ParameterReader* p, const WantedField& field, const Naming& n
   }
   if (whole && column >= 1 && column <= kColumnsMax) return {FieldPlace::kColumn, column - 1, ""};
   if (naming.header && !name.empty()) return {FieldPlace::kNamed, 0, name};
-  auto alike = [&name](const std::string& of) { return absl::EqualsIgnoreCase(of, name); };
+  auto alike = [&name](const std::string& of) { return EqualsInAnyCase(of, name); };
   if (std::ranges::count_if(naming.columns, alike) == 1) {
     at = std::ranges::find_if(naming.columns, alike);
     return {FieldPlace::kColumn, static_cast<size_t>(at - naming.columns.begin()), ""};
@@ -113,13 +114,15 @@ std::vector<ParameterInfo> FieldParameters() {
           {"delimiter", "", "field delimiter, one byte; if unset, a tab, or a comma for csv"},
           {"columns", "", "comma-separated field names, in order"},
           {"header", "false", "true: the first row of each value holds the field names"},
+          {"types", "", "comma-separated types of fields, such as day=date,amount=numeric"},
           {"optional", "", "comma-separated JSON fields that may be absent from all rows"}};
 }
 
 std::vector<ParameterInfo> SideParameters() {
   std::vector<ParameterInfo> all;
-  for (const char* name : {"left-format", "left-delimiter", "left-columns", "left-header",
-                           "right-format", "right-delimiter", "right-columns", "right-header"})
+  for (const char* name :
+       {"left-format", "left-delimiter", "left-columns", "left-header", "left-types",
+        "right-format", "right-delimiter", "right-columns", "right-header", "right-types"})
     all.push_back({name, "", "overrides the parameter without the prefix for this side"});
   return all;
 }

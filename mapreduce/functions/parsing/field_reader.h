@@ -51,8 +51,8 @@ struct FieldPlace {
 // Whether any field has to be looked for in the value; else the whole value is one row.
 bool ReadsRows(const std::vector<FieldPlace>& places);
 
-// format, delimiter, columns, header, optional: what a function that reads fields takes beside the
-// fields' names.
+// format, delimiter, columns, header, types, optional: what a function that reads fields takes
+// beside the fields' names.
 std::vector<ParameterInfo> FieldParameters();
 
 // The same for each side of a join: left-format, right-format and so on.

@@ -10,7 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "mapreduce/dataflow/aggregate/number.h"
 #include "proto/foundation/encoding/bytes.h"
-#include "proto/foundation/encoding/utf8.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -70,18 +70,8 @@ absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style)
                          : WithoutStyle(cell, style);
   if (ParseNumber(text).ok()) return text;
   std::string hint = NumberStyleHint(cell);
-  return absl::InvalidArgumentError(absl::StrCat(QuotedCell(cell), " is not a valid number",
+  return absl::InvalidArgumentError(absl::StrCat(Readable(cell), " is not a valid number",
                                                  hint.empty() ? NonNumberHint(cell) : hint));
-}
-
-std::string QuotedCell(std::string_view cell) {
-  constexpr size_t kShownBytesMax = 64;
-  auto needs_escape = [](unsigned char c) {
-    return absl::ascii_iscntrl(c) || c == '"' || c == '\\';
-  };
-  if (cell.size() > kShownBytesMax || !IsUtf8(cell) || std::ranges::any_of(cell, needs_escape))
-    return Printable(cell, kShownBytesMax);
-  return absl::StrCat("\"", ToAbsl(cell), "\"");
 }
 
 }  // namespace kvd::mapreduce

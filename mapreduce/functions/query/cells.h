@@ -20,8 +20,4 @@ absl::StatusOr<std::string> ReadNumber(std::string_view cell, NumberStyle style)
 // with the result. Empty if there is none. Slow: call it only for an error.
 std::string NumberStyleHint(std::string_view cell);
 
-// A cell in quotes, for a message. A short text keeps its letters and signs, such as €; other bytes
-// are escaped.
-std::string QuotedCell(std::string_view cell);
-
 }  // namespace kvd::mapreduce

@@ -8,9 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/aggregate/number.h"
 #include "mapreduce/functions/parsing/column_position.h"
+#include "mapreduce/functions/query/conversion.h"
 #include "mapreduce/functions/query/number_conversions.h"
 #include "mapreduce/functions/query/text_conversions.h"
+#include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -32,6 +35,33 @@ Operand Comparison(const std::string& signs, sql::ExpressionPtr left, sql::Expre
 sql::ExpressionPtr UnknownInstant() { return sql::MakeConstant(sql::Type::kNumeric, {}); }
 sql::ExpressionPtr UnknownTruth() { return sql::MakeConstant(sql::Type::kBoolean, {}); }
 
+bool IsExactNumber(sql::Type type) {
+  return type == sql::Type::kBigint || type == sql::Type::kNumeric;
+}
+bool IsTime(sql::Type type) { return type >= sql::Type::kDate && type <= sql::Type::kTimestampTz; }
+
+// SQL's error if the type does not accept the text; else empty.
+std::string ErrorOfCast(sql::Type type, const std::string& text) {
+  sql::Context context;
+  sql::ParseValue(type, text, context);
+  return context.error;
+}
+
+// A cell that the type does not accept stays as it is.
+sql::ExpressionPtr NarrowedCell(sql::ExpressionPtr cell, sql::Type type) {
+  return Conversion("narrowed", sql::Type::kText, std::move(cell),
+                    [type](std::string_view text, sql::Context& context) {
+                      constexpr std::string_view kMidnight = " 00:00:00";
+                      const sql::Value value = sql::ParseValue(type, text, context);
+                      if (!std::exchange(context.error, "").empty()) return sql::Value::Bytes(text);
+                      std::string form;
+                      IsTime(type) ? sql::AppendText(type, value, context, &form)
+                                   : AppendNumber(value, &form);
+                      if (form.ends_with(kMidnight)) form.resize(form.size() - kMidnight.size());
+                      return context.arena.Copy(form);
+                    });
+}
+
 }  // namespace
 
 sql::ExpressionPtr Operand::Text() const {
@@ -50,13 +80,32 @@ Operand Compiler::Any(const Syntax& syntax) {
     std::string name = syntax.arguments.empty() ? syntax.text : kPositionMark + syntax.text;
     size_t at = std::find(columns_.begin(), columns_.end(), name) - columns_.begin();
     if (at == columns_.size()) columns_.push_back(name);
-    return {Type::kCell, sql::MakeColumn(sql::Type::kText, static_cast<uint32_t>(at))};
+    return {
+        Type::kCell, sql::MakeColumn(sql::Type::kText, static_cast<uint32_t>(at)), nullptr,
+        numbers_ == NumberStyle::kPlain && dates_.is_iso() ? types_.Of(name) : sql::Type::kUnknown};
   }
   bool number = syntax.kind == Syntax::Kind::kNumber;
   if (number) status_.Update(ParseNumber(syntax.text).status());
   if (syntax.text.empty()) return Wrong("an empty string is null: write X is null");
   return {number ? Type::kNumber : Type::kText,
           sql::MakeConstant(sql::Type::kText, sql::Value::Bytes(syntax.text))};
+}
+
+Operand Compiler::Key(const Syntax& syntax) {
+  Operand key = Any(syntax);
+  decimal_keys_.emplace_back();
+  if (key.stored == sql::Type::kNumeric) decimal_keys_.back() = key.value->number;
+  return key;
+}
+
+Operand Compiler::JoinKey(const Syntax& syntax, sql::Type other) {
+  Operand key = Key(syntax);
+  const bool is_fraction = key.stored == sql::Type::kNumeric || key.stored == sql::Type::kDouble;
+  if (is_fraction ? other != sql::Type::kBigint
+                  : !IsTime(key.stored) || other != sql::Type::kDate || key.stored == other)
+    return key;
+  decimal_keys_.back().reset();
+  return {Type::kCell, NarrowedCell(key.value, is_fraction ? sql::Type::kNumeric : key.stored)};
 }
 
 Operand Compiler::Number(const Syntax& syntax) {
@@ -81,7 +130,7 @@ sql::ExpressionPtr Compiler::AsNumeric(const Syntax& syntax, const Operand& of) 
 std::optional<absl::Time> Compiler::LiteralTime(const Syntax& literal) {
   auto time = dates_.ReadOperand(literal.text);
   if (time.ok()) return *time;
-  Wrong(absl::StrCat(QuotedCell(literal.text), " ", time.status().message()));
+  Wrong(absl::StrCat(Readable(literal.text), " ", time.status().message()));
   return std::nullopt;
 }
 
@@ -113,8 +162,16 @@ std::optional<Operand> Compiler::CompareColumnWithDate(const Syntax& call, const
   bool is_period = !is_whole && RE2::PartialMatch(literal.text, *iso_year) &&
                    DateFormat().ReadOperand(literal.text).ok();
   if (!is_whole && !is_period) {
+    // Years below 1000 are valid only in SQL, and have the right order as texts.
+    if (IsTime(cells.stored) &&
+        !(literal.text.starts_with('0') && ErrorOfCast(cells.stored, literal.text).empty())) {
+      return Wrong(absl::StrCat(Readable(literal.text), " is not a valid date, and the column ",
+                                Readable(column.text),
+                                " has dates: write it as 2030-01-31, or "
+                                "compare texts with text(X)"));
+    }
     if (!orders || !LooksLikeLocalDay(literal.text)) return std::nullopt;
-    return Wrong(QuotedCell(literal.text) +
+    return Wrong(Readable(literal.text) +
                  " looks like a date: set its format, as in -p dates=%d/%m/%Y, or compare texts "
                  "with text(X)");
   }
@@ -122,6 +179,37 @@ std::optional<Operand> Compiler::CompareColumnWithDate(const Syntax& call, const
   sql::ExpressionPtr order = DateOrTextOrder(cells.value, date, dates_, column.text);
   sql::ExpressionPtr zero = sql::MakeConstant(sql::Type::kBigint, sql::Value::Integer(0));
   return literal_first ? Comparison(call.text, zero, order) : Comparison(call.text, order, zero);
+}
+
+std::optional<Operand> Compiler::CompareByTypes(const Syntax& call, const Operand& left,
+                                                const Operand& right) {
+  const std::vector<Syntax>& sides = call.arguments;
+  const size_t own = left.stored != sql::Type::kUnknown ? 0 : 1;
+  const sql::Type type = own == 0 ? left.stored : right.stored;
+  const Syntax& other = sides[1 - own];
+  const bool has_literal = other.kind == Syntax::Kind::kText;
+  // Dates are equal only if their texts are.
+  if (IsTime(left.stored) && IsTime(right.stored) &&
+      (HasOrder(call.text) || left.stored != sql::Type::kDate ||
+       right.stored != sql::Type::kDate)) {
+    return Comparison(call.text, AsInstant(sides[0], left, nullptr),
+                      AsInstant(sides[1], right, nullptr));
+  }
+  if (type == sql::Type::kBoolean && (has_literal || left.stored == right.stored)) {
+    if (std::string error = has_literal ? ErrorOfCast(type, other.text) : ""; !error.empty())
+      return Wrong(error);
+    const sql::Function* cast = sql::FindCast(sql::Type::kText, type);
+    return Comparison(call.text, sql::MakeCall(cast, {left.value}),
+                      sql::MakeCall(cast, {right.value}));
+  }
+  const bool is_number = IsExactNumber(type) || (type == sql::Type::kDouble && HasOrder(call.text));
+  if (!is_number || !(has_literal || (IsExactNumber(left.stored) && IsExactNumber(right.stored))))
+    return std::nullopt;
+  if (!has_literal || ParseNumber(other.text).ok())
+    return Comparison(call.text, AsNumeric(sides[0], left), AsNumeric(sides[1], right));
+  if (!HasOrder(call.text)) return std::nullopt;
+  return Wrong(absl::StrCat(Readable(other.text), " is not a valid number, and the column ",
+                            Readable(sides[own].text), " has numbers; text(X) compares texts"));
 }
 
 // As dates if a side is one. As numbers if a side is one, and to order two cells. Else as texts.
@@ -140,6 +228,7 @@ Operand Compiler::Compare(const Syntax& call) {
     return Comparison(call.text, first, AsInstant(sides[1], right, nullptr));
   }
   if (!reads_dates_) return {Type::kTruth, UnknownTruth()};
+  if (auto typed = CompareByTypes(call, left, right)) return *std::move(typed);
   if (auto dated = CompareColumnWithDate(call, left, right)) return *std::move(dated);
   if (numbers) return Comparison(call.text, AsNumeric(sides[0], left), AsNumeric(sides[1], right));
   return Comparison(call.text, left.Text(), right.Text());

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "mapreduce/functions/query/cells.h"
+#include "mapreduce/functions/query/column_types.h"
 #include "mapreduce/functions/query/date_conversions.h"
 #include "mapreduce/functions/query/syntax/syntax.h"
 #include "mapreduce/sql/expression/expression.h"
@@ -23,23 +24,34 @@ struct Operand {
   sql::ExpressionPtr value = sql::MakeConstant(sql::Type::kText, {});
   // Set for a date, whose type is kText: its first instant (see date_conversions.h).
   sql::ExpressionPtr instant;
+  sql::Type stored = sql::Type::kUnknown;  // of a column: see ColumnTypes::Of
 };
 
 class Compiler {
  public:
   // For reducers, which need the types of expressions but never run them, and lack the date format.
   Compiler() : numbers_(NumberStyle::kPlain), reads_dates_(false) {}
-  Compiler(NumberStyle numbers, DateFormat dates) : numbers_(numbers), dates_(std::move(dates)) {}
+  // Types describe cells in their standard forms, so they count only without other formats.
+  Compiler(NumberStyle numbers, DateFormat dates, ColumnTypes types = {})
+      : numbers_(numbers), dates_(std::move(dates)), types_(std::move(types)) {}
 
   // After an error, which status() keeps, the results are meaningless.
   Operand Any(const Syntax& syntax);
   Operand Number(const Syntax& syntax);
   Operand Truth(const Syntax& syntax);
+  // A key that is joined with a column of the type `other`. If that type is narrower, equal values
+  // get its form: 7.0 becomes 7, and a timestamp at midnight becomes a date.
+  Operand JoinKey(const Syntax& syntax, sql::Type other);
+  // A key of a group or a join, which is compared as text.
+  Operand Key(const Syntax& syntax);
   Operand Wrong(const std::string& why);
 
   const absl::Status& status() const { return status_; }
   // The columns that the expressions read.
   const std::vector<std::string>& columns() const { return columns_; }
+  // For each key so far: its index in columns() if its type is numeric, in which equal values can
+  // have different texts.
+  const std::vector<std::optional<size_t>>& decimal_keys() const { return decimal_keys_; }
 
  private:
   // In these two, `of` is the translation of `syntax`.
@@ -51,6 +63,9 @@ class Compiler {
   // Nothing unless the comparison is of a column with a literal that is a date.
   std::optional<Operand> CompareColumnWithDate(const Syntax& call, const Operand& left,
                                                const Operand& right);
+  // Nothing unless the type of a column decides how to compare.
+  std::optional<Operand> CompareByTypes(const Syntax& call, const Operand& left,
+                                        const Operand& right);
   Operand Call(const Syntax& call);
   Operand Compare(const Syntax& call);
   Operand Connect(const Syntax& call);
@@ -58,8 +73,10 @@ class Compiler {
 
   const NumberStyle numbers_;
   const DateFormat dates_;
+  const ColumnTypes types_;
   const bool reads_dates_ = true;
   std::vector<std::string> columns_;
+  std::vector<std::optional<size_t>> decimal_keys_;
   absl::Status status_;
 };
 

@@ -13,6 +13,7 @@
 #include "mapreduce/functions/query/conversion.h"
 #include "mapreduce/sql/values/numeric.h"
 #include "proto/foundation/base/check.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::mapreduce {
 namespace {
@@ -65,7 +66,7 @@ sql::ExpressionPtr SecondFraction(sql::ExpressionPtr instant) {
 }
 
 std::string DateError(const std::string& name, std::string_view cell, const absl::Status& why) {
-  return absl::StrCat(name, ": ", QuotedCell(cell), " ", why.message());
+  return absl::StrCat(name, ": ", Readable(cell), " ", why.message());
 }
 
 // A column may hold years, or the ISO dates of an earlier query.

@@ -48,7 +48,7 @@ Item CompileItem(const Syntax& syntax, Compiler* compiler) {
     if (input.type == Operand::Type::kCell) input = compiler->Number(of[0]);
     return {is("min", 1) ? Kind::kMin : Kind::kMax, 0, {input}};
   }
-  if (!is("top", std::max<size_t>(of.size(), 2))) return {Kind::kKey, 0, {compiler->Any(syntax)}};
+  if (!is("top", std::max<size_t>(of.size(), 2))) return {Kind::kKey, 0, {compiler->Key(syntax)}};
   Item top{Kind::kTop, ConstantOf(of[0], 1, 10'000, compiler), {compiler->Number(of[1])}};
   for (size_t i = 2; i < of.size(); ++i) top.inputs.push_back(compiler->Any(of[i]));
   return top;

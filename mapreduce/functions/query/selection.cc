@@ -1,11 +1,13 @@
 #include "mapreduce/functions/query/selection.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "mapreduce/functions/parsing/column_position.h"
+#include "mapreduce/interface/doubt_counters.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/csv.h"
 #include "proto/foundation/encoding/utf8.h"
@@ -83,15 +85,23 @@ std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter) {
 Selection::Selection(ParameterReader* p, const std::string& parameter, const Compile& compile,
                      const std::string& side) {
   null_texts_ = absl::StrSplit(p->Text("null"), ',', absl::SkipEmpty());
-  Compiler compiler(static_cast<NumberStyle>(p->Choice("numbers", {"plain", "point", "comma"})),
-                    DateFormatIn(p));
+  // join-sides has none of SelectionParameters.
+  const size_t style =
+      p->Text("numbers").empty() ? 0 : p->Choice("numbers", {"plain", "point", "comma"});
+  Compiler compiler(static_cast<NumberStyle>(style), DateFormatIn(p), ColumnTypes(p, side));
   std::vector<WantedField> wanted;
   auto note = [&](const std::string& of) {
     if (!compiler.status().ok()) p->Wrong(of, FromAbsl(compiler.status().message()));
-    while (wanted.size() < compiler.columns().size())
-      wanted.push_back({of, compiler.columns()[wanted.size()]});
+    while (wanted.size() < compiler.columns().size()) {
+      const std::string& name = compiler.columns()[wanted.size()];
+      wanted.push_back({of == "key" && name != p->Text(of) ? "value" : of, name});
+    }
   };
-  for (const Operand& operand : compile(&compiler)) expressions_.emplace_back(operand.Text());
+  for (const Operand& operand : compile(&compiler)) {
+    const sql::ExpressionPtr text = operand.Text();
+    expressions_.emplace_back(text);
+    if (text->kind == sql::Expression::Kind::kColumn) projected_.push_back(text->number);
+  }
   note(parameter);
   std::vector<Syntax> where = ListIn(p, side + "where");
   if (where.size() > 1) compiler.Wrong("conditions are joined by \"and\", not by commas");
@@ -99,11 +109,17 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
   note(side + "where");
   CheckLoneNumbers(p, side + "where", side, compiler.columns());
   if (parameter == side + "select") CheckLoneNumbers(p, parameter, side, compiler.columns());
-  if (!side.empty()) CheckLoneNumbers(p, side + "on", side, compiler.columns());
+  if (!side.empty() && parameter == side + "select")
+    CheckLoneNumbers(p, side + "on", side, compiler.columns());
+  if (where_ != nullptr || projected_.size() != expressions_.size()) projected_.clear();
   for (const WantedField& field : wanted) {
     std::string counter = ("nulls in " + side + WithoutPositionMark(field.name)).substr(0, 64);
     while (!IsUtf8(counter)) counter.pop_back();
     columns_.push_back({counter});
+  }
+  for (size_t key = 0; key < compiler.decimal_keys().size(); ++key) {
+    if (const std::optional<size_t> column = compiler.decimal_keys()[key])
+      columns_[*column].key = key;
   }
   batch_.columns.resize(columns_.size());
   results_.resize(expressions_.size());
@@ -117,6 +133,7 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
 
 std::optional<Selection::Failure> Selection::ForRows(std::span<const Record> records,
                                                      const Take& take) {
+  if (!projected_.empty()) return Project(records, take);
   reader_->SaveCounts();
   for (Column& column : columns_) column.saved_nulls = column.nulls;
   rows_flushed_ = 0;
@@ -134,19 +151,42 @@ std::optional<Selection::Failure> Selection::ForRows(std::span<const Record> rec
   return Flush(records, take);
 }
 
+std::optional<Selection::Failure> Selection::Project(std::span<const Record> records,
+                                                     const Take& take) {
+  for (const Record& record : records) {
+    reader_->Open(record);
+    while (true) {
+      absl::StatusOr<bool> more = ReadRow();
+      if (!more.ok()) return Failure{more.status(), &record};
+      if (!*more) break;
+      for (size_t i = 0; i < projected_.size(); ++i) values_[i] = fields_[projected_[i]];
+      row_ = reader_->row();
+      if (absl::Status status = take(record, values_); !status.ok())
+        return Failure{status, &record};
+    }
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<bool> Selection::ReadRow() {
   absl::StatusOr<bool> more = reader_->Next(&fields_);
   if (!more.ok() || !*more) return more;
   for (size_t i = 0; i < columns_.size(); ++i) {
     std::string_view& field = fields_[i];
-    if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = "";
-    columns_[i].nulls += field.empty();
+    if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = {};
+    Column& column = columns_[i];
+    column.nulls += field.empty();
+    if (!column.key || field.empty()) continue;
+    const size_t scale = field.size() - 1 - std::min(field.find('.'), field.size() - 1);
+    column.scales |= uint64_t{1} << std::min<size_t>(scale, 63);
+    column.padded |= scale > 0 && field.back() == '0';
   }
   return more;
 }
 
 void Selection::AddRow(const Record& record) {
   row_records_.push_back(&record);
+  row_texts_.push_back(reader_->row());
   for (size_t i = 0; i < columns_.size(); ++i) {
     std::string_view field = fields_[i];
     sql::Value& cell = columns_[i].cells.emplace_back();
@@ -159,6 +199,7 @@ void Selection::AddRow(const Record& record) {
 
 void Selection::ClearBatch() {
   row_records_.clear();
+  row_texts_.clear();
   for (Column& column : columns_) column.cells.clear();
   copies_.Clear();
 }
@@ -181,6 +222,7 @@ std::optional<Selection::Failure> Selection::Flush(std::span<const Record> recor
     for (size_t at = 0; at < selected_.size(); ++at) {
       for (size_t i = 0; i < results_.size(); ++i)
         values_[i] = results_[i][at].is_null() ? std::string_view() : results_[i][at].bytes();
+      row_ = row_texts_[selected_[at]];
       absl::Status status = take(*row_records_[selected_[at]], values_);
       if (!status.ok()) return fail(selected_[at], std::move(status));
     }
@@ -222,6 +264,19 @@ void Selection::Recount(std::span<const Record> records, size_t rows) {
   for (size_t i = 0; i < records.size() && rows > 0; ++i) {
     reader_->Open(records[i]);
     while (rows > 0 && ReadRow().value_or(false)) --rows;
+  }
+}
+
+void Selection::CountFields(Emitter* out) {
+  reader_->CountFields(out);
+  for (const Column& column : columns_) {
+    if (!column.key) continue;
+    const std::string key = absl::StrCat(ToAbsl(kKeyScales), *column.key + 1, " ");
+    if (column.padded) out->Count(key + std::string(kPaddedScale), 1);
+    // Two are enough for the warning.
+    if (column.scales == 0) continue;
+    out->Count(absl::StrCat(key, std::countr_zero(column.scales)), 1);
+    out->Count(absl::StrCat(key, std::bit_width(column.scales) - 1), 1);
   }
 }
 

@@ -22,7 +22,7 @@ std::vector<Syntax> ListIn(ParameterReader* p, const std::string& parameter);
 class Selection {
  public:
   using Compile = std::function<std::vector<Operand>(Compiler*)>;
-  // Receives the values of one row. Null is the empty text.
+  // Receives the values of one row. Null is empty; so is the empty text, but only it has data.
   using Take = std::function<absl::Status(const Record&, std::span<const std::string_view>)>;
   struct Failure {
     absl::Status status;
@@ -35,22 +35,29 @@ class Selection {
 
   // Stops at the first row that is malformed, cannot be evaluated, or makes `take` fail.
   std::optional<Failure> ForRows(std::span<const Record> records, const Take& take);
+  // During a call of `take`: its row, without the line end.
+  std::string_view row() const { return row_; }
   // Counts the nulls of each column since the last call.
   void CountNulls(Emitter* out);
   // After the last record: see FieldReader::CountFields.
-  void CountFields(Emitter* out) { reader_->CountFields(out); }
+  void CountFields(Emitter* out);
 
  private:
   struct Column {
     std::string counter;
     int64_t nulls = 0;
-    int64_t saved_nulls = 0;           // when ForRows began
-    std::vector<sql::Value> cells;     // of the batch
+    int64_t saved_nulls = 0;         // when ForRows began
+    std::optional<size_t> key = {};  // its position among Compiler::decimal_keys()
+    uint64_t scales = 0;             // of a key: a bit for each number of decimals that it has had
+    bool padded = false;             // of a key: a fraction has ended with a zero
+    std::vector<sql::Value> cells;   // of the batch
     std::vector<sql::Value> selected;  // of the rows in `selected_`
   };
 
   // Reads the next row of the open record into `fields_`, and counts its nulls.
   absl::StatusOr<bool> ReadRow();
+  // For a plan without a condition whose expressions are all columns.
+  std::optional<Failure> Project(std::span<const Record> records, const Take& take);
   void AddRow(const Record& record);
   void ClearBatch();
   // Evaluates the batch, passes its rows to `take` and clears it.
@@ -63,14 +70,17 @@ class Selection {
   std::unique_ptr<FieldReader> reader_;
   std::vector<sql::Evaluator> expressions_;
   std::unique_ptr<sql::Evaluator> where_;  // null: no condition
+  std::vector<size_t> projected_;          // the column of each expression, if Project applies
   std::vector<std::string> null_texts_;
   size_t batch_rows_max_ = 1;
 
   std::vector<std::string_view> fields_;
   size_t rows_flushed_ = 0;  // in this call of ForRows
   std::vector<Column> columns_;
-  std::vector<const Record*> row_records_;  // for each row of the batch
-  sql::Arena copies_;                       // of the cells that are not part of their record
+  std::vector<const Record*> row_records_;   // for each row of the batch
+  std::vector<std::string_view> row_texts_;  // likewise
+  std::string_view row_;
+  sql::Arena copies_;  // of the cells that are not part of their record
 
   sql::Context context_;
   sql::Batch batch_;

@@ -37,10 +37,10 @@ void JobsPort::ResolveTables(const jobs::JobSpec& spec, Timestamp at,
   auto probe = needs_layouts ? TableRead::Probe::kIfSeveralLayouts : TableRead::Probe::kNever;
   if (spec.query) probe = TableRead::Probe::kAlways;
   auto read = std::make_shared<TableRead>(TableRead{jobs::InputRanges(spec), at, probe});
-  auto choose = [spec,
+  auto choose = [spec, version = cluster_->identity().version,
                  done = std::move(done)](const absl::StatusOr<std::vector<TablePart>>& parts) {
     if (!parts.ok()) return done(parts.status());
-    done(spec.query ? jobs::QueryTables(*parts) : jobs::ChooseTables(spec, *parts));
+    done(spec.query ? jobs::QueryTables(*parts) : jobs::ChooseTables(spec, *parts, version));
   };
   if (!spec.query) return ReadParts(*read, choose);
   auto parse = [read, query = spec.query] {
