@@ -113,7 +113,7 @@ TableCatalog DecodeCatalog(const DescriptorRows& rows) {
     if (table == catalog.end()) continue;
     if (IsTypesKey(key)) {
       table->second.types = StoredTypes(table->second.layout, *value);
-    } else if (table->second.layout.format == "csv") {
+    } else {
       table->second.rules = *value;
     }
   }

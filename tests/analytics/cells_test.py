@@ -92,9 +92,9 @@ class Cells(unittest.TestCase):
         self.cluster.ctl("undo", "ruled/", "--to", before)
         self.assertEqual(options(), '--null "?"')
         self.load("ruled", "a,b,c\n1,?,?\n", "--key", "a", "--replace", "--quoted-nulls", "no")
-        self.assertEqual(options(), '--null "?" --quoted-nulls "no"')
+        self.assertEqual(options(), '--null "?" --quoted-nulls "no" --key "a"')
         self.load("ruled", "a,b\n1,?\n", "--key", "a", "--replace")
-        self.assertIsNone(options())
+        self.assertEqual(options(), '--key "a"')
         self.assertEqual(self.row("SELECT b FROM ruled"), "?")
 
     def test_a_table_without_rows_keeps_its_options(self):
@@ -241,4 +241,4 @@ class Cells(unittest.TestCase):
                                ("--decimal-mark", "comma"): "--decimal-mark"}.items():
             self.assertIn(message, self.load("refused", GERMAN, *flags, code=2))
         self.assertIn("apply only to CSV", self.cluster.ctl(
-            "import", "-", "--prefix", "refused/", "--null", "x", text='{"a": 1}\n', code=2))
+            "import", "-", "--prefix", "refused/", "--null", "x", text="a line\n", code=2))

@@ -204,8 +204,9 @@ TEST(TypeInferenceTest, NotesNameTheCellThatDecidedAType) {
   EXPECT_THAT(inference.Notes({}, inference.types(), "--type"),
               ElementsAre("column \"a\" is text because 1 of 4 values is not numeric: \"n/a\" at "
                           "f:3; --type \"a=numeric\" overrides that"));
-  EXPECT_THAT(inference.Notes({{"a", "bigint"}}, inference.types(), "--type"),
-              ElementsAre("column \"a\" changes from bigint to text because of \"2.5\" at f:2"));
+  EXPECT_THAT(
+      inference.Notes({{"a", "bigint"}}, inference.types(), "--type"),
+      ElementsAre("warning: column \"a\" changes from bigint to text because of \"2.5\" at f:2"));
   AddCells(inference, {"x", "y"});
   EXPECT_THAT(inference.Notes({}, inference.types(), "--type"), IsEmpty());
 }

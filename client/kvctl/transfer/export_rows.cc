@@ -42,7 +42,12 @@ const TablePart& PartOfKey(const std::vector<TablePart>& parts, const std::strin
 // The null markers that are text if they are quoted. Options of a later version are ignored.
 std::vector<std::string> QuotableMarkers(const TableDescriptor& table) {
   auto rules = tables::DecodeRules(table.rules);
-  return rules.ok() && rules->quoted_nulls == false ? rules->nulls : std::vector<std::string>();
+  if (!rules.ok() || rules->quoted_nulls != false) return {};
+  std::vector<std::string> markers = rules->nulls;
+  for (const std::string& column : table.layout.columns) {
+    for (std::string& marker : rules->NullsOf(column)) markers.push_back(std::move(marker));
+  }
+  return markers;
 }
 
 // Nothing: the values are written as they are.

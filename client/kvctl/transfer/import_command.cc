@@ -15,6 +15,7 @@
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/tools/file_import/loader.h"
 #include "client/tools/file_import/paths.h"
+#include "client/tools/file_import/table_options.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/base/status_message.h"
 
@@ -86,7 +87,7 @@ absl::Status LoadFiles(Context& context, ImportArgs& args,
     for (const std::string& note : file->shape().notes)
       args.load.note(absl::StrCat(Escape(path), ": ", note));
     if (file->shape().kind == files::Shape::Kind::kKeysAndValues) {
-      if (!args.load.key.empty())
+      if (!args.load.cells.key.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --key needs --format jsonl");
       if (!args.types.empty())
         return absl::InvalidArgumentError(path + " has its own keys: --type needs --format jsonl");
@@ -138,6 +139,8 @@ int ImportRecords(Context& context, ImportArgs& args) {
     args.load.cells.time_formats.push_back(*std::move(format));
   }
   std::vector<files::NamedPath> paths = OrFail(files::ListFiles(args.paths));
+  args.load.note = [](const std::string& line) { std::cerr << line << "\n"; };
+  OrFail(files::RecallTableOptions(OrFail(context.client()), &args.hints, &args.load));
   if (args.add_columns) args.load.added_columns = LaterColumns(paths, args.hints);
   std::unique_ptr<AtomicImport> atomic = OpenRecordImport(context, args, paths.size());
   if (args.dry_run && !atomic)
@@ -160,6 +163,8 @@ int ImportRecords(Context& context, ImportArgs& args) {
   progress.Clear();
   if (args.dry_run) {
     OrFail(status);
+    OrFail(loader.PreviewTypes());
+    for (const std::string& line : loader.TypeNotes()) std::cerr << line << "\n";
     for (const std::string& line : loader.CellNotes()) std::cerr << line << "\n";
     ShowDryRun(context, {{"imported", loader.records()},
                          {"refused", loader.refused()},
@@ -204,6 +209,12 @@ void AddCellOptions(CLI::App* command, ImportArgs* args) {
       ->allow_extra_args(false)
       ->group(kWithPrefix);
   command
+      ->add_option("--null-in", args->load.cells.column_nulls,
+                   "A cell that means NULL in one column, such as price=N/A; may be repeated")
+      ->type_name("COLUMN=TEXT")
+      ->allow_extra_args(false)
+      ->group(kWithPrefix);
+  command
       ->add_option("--date-format", args->date_formats,
                    "Convert dates and times of this format, such as %d.%m.%Y; may be repeated")
       ->type_name("FORMAT")
@@ -228,7 +239,8 @@ CLI::Option* AddChoiceOption(CLI::App* command, const char* name, const char* he
 
 void AddRecordOptions(CLI::App* command, ImportArgs* args) {
   AddListOption(command, "--key",
-                "Key columns, separated by commas (default: the key is FILE/LINE)", &args->load.key)
+                "Key columns, separated by commas (default: the table's key, or FILE/LINE)",
+                &args->load.key)
       ->group(kWithPrefix);
   AddReaderOptions(command, &args->hints, kWithPrefix);
   AddChoiceOption(command, "--quoted-nulls",
@@ -245,9 +257,9 @@ void AddRecordOptions(CLI::App* command, ImportArgs* args) {
         command->add_option("--name", args->name, "Name to use in keys instead of the file's name"),
         command->add_flag("--replace", args->load.replace,
                           "Delete an earlier file of the same name; with --key, the whole prefix"),
-        command->add_flag(
-            "--dry-run", args->dry_run,
-            "Read the files, and count the keys that --replace would delete; change nothing"),
+        command->add_flag("--dry-run", args->dry_run,
+                          "Read the files, show the types, and count the keys that --replace would "
+                          "delete; change nothing"),
         command->add_option("--bad-records", args->load.bad_records,
                             "Stop when more than this many records are rejected (default: 100)")})
     option->group(kWithPrefix);

@@ -5,9 +5,11 @@
 #include <span>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/file_import/shape.h"
 #include "client/tools/types/local_forms.h"
+#include "mapreduce/sql/values/figures.h"
 
 namespace kvd::files {
 namespace {
@@ -64,6 +66,22 @@ bool IsFigure(const std::string& cell) {
 
 bool IsYear(const std::string& cell) { return cell.size() == 4 && cell > "1800" && cell < "2200"; }
 
+bool IsTime(const std::string& cell) { return sql::FigureOf(cell) == sql::Figure::kTime; }
+
+// Whether the cell is one of three neighbours that count years, up or down.
+bool IsAmongYears(const Cells& row, size_t column) {
+  auto year = [&row](size_t at) {
+    int number = 0;
+    return at < row.size() && IsYear(row[at]) && absl::SimpleAtoi(row[at], &number) ? number : 0;
+  };
+  for (size_t at = column - std::min<size_t>(column, 2); at <= column; ++at) {
+    const int step = year(at + 1) - year(at);
+    if (year(at) != 0 && step != 0 && std::abs(step) <= 10 && year(at + 2) - year(at + 1) == step)
+      return true;
+  }
+  return false;
+}
+
 // Whether both are codes of one pattern, such as AD and DE, or r/1 and r/2.
 bool AreLikeCodes(const std::string& a, const std::string& b) {
   auto kind = [](char c) {
@@ -79,17 +97,24 @@ int HeaderEvidence(std::span<const SampledRow> rows) {
   int evidence = 0;
   for (size_t column = 0; column < first.size(); ++column) {
     const std::string& cell = first[column];
-    size_t figures = 0, years = 0, filled = 0, equal = 0, alike = 0;
+    const bool is_time = IsTime(cell);
+    size_t figures = 0, years = 0, times = 0, filled = 0, equal = 0, alike = 0;
     for (const SampledRow& row : rows.subspan(1)) {
       if (column >= row.cells.size() || row.cells[column].empty() || row.cells == first) continue;
       ++filled;
       figures += IsFigure(row.cells[column]);
       years += IsYear(row.cells[column]);
+      times += is_time && IsTime(row.cells[column]);
       equal += row.cells[column] == cell;
       alike += AreLikeCodes(row.cells[column], cell);
     }
-    if (IsYear(cell) && filled > 2 * years) continue;
-    if (IsFigure(cell) || equal > 0 || (alike > 1 && alike == filled)) {
+    const bool counts_years =
+        rows.size() > 1 && IsAmongYears(first, column) && !IsAmongYears(rows[1].cells, column);
+    if (counts_years || (is_time && filled > 2 * times && 2 * figures > filled)) {
+      ++evidence;
+    } else if ((IsYear(cell) && filled > 2 * years) || (is_time && filled > 2 * times)) {
+      continue;
+    } else if (IsFigure(cell) || equal > 0 || (alike > 1 && alike == filled)) {
       --evidence;
     } else if (!cell.empty() && 2 * figures > filled) {
       ++evidence;

@@ -8,9 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/tools/file_import/json.h"
+#include "client/tools/file_import/table_options.h"
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::files {
@@ -39,6 +41,9 @@ TableLayout LayoutOf(const Shape& shape) {
 // By its name, or its number from 1. The number of columns if there is none.
 size_t ColumnOf(const Shape& shape, const std::string& name) {
   size_t at = std::find(shape.columns.begin(), shape.columns.end(), name) - shape.columns.begin();
+  auto alike = [&name](const std::string& column) { return EqualsInAnyCase(column, name); };
+  if (at == shape.columns.size() && std::ranges::count_if(shape.columns, alike) == 1)
+    at = std::ranges::find_if(shape.columns, alike) - shape.columns.begin();
   size_t number = 0;
   return at == shape.columns.size() && absl::SimpleAtoi(name, &number) ? std::min(number - 1, at)
                                                                        : at;
@@ -144,17 +149,41 @@ absl::Status Loader::Align(const NamedPath& source, Shape* shape) {
   return absl::OkStatus();
 }
 
+void Loader::PrepareCells(const NamedPath& source, const Shape& shape) {
+  if (!begun_) std::ranges::for_each(table_.rules().Notes(), options_.note);
+  if (!begun_ && shape.kind == Shape::Kind::kTable)
+    cells_.emplace(table_.rules(), LayoutOf(shape), table_.KnownTypes());
+  if (!begun_ && LayoutOf(shape).format == "json")
+    json_cells_.emplace(table_.rules(), table_.KnownTypes());
+  if (cells_) cells_->BeginFile(source.path, shape.dialect.delimiter);
+  for (const std::string& warning : ReaderWarnings(options_, shape))
+    options_.note(absl::StrCat(source.path, ": ", warning));
+  if (const std::string* value = FindValue(shape.header, table_.rules().all)) {
+    options_.note(absl::StrCat(source.path, ": warning: the header has the null marker or date ",
+                               Printable(*value), ": pass --header no if this line is a row"));
+  }
+}
+
 absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
-  if (shape.kind != Shape::Kind::kTable && !options_.cells.empty()) {
+  const bool is_json = LayoutOf(shape).format == "json";
+  if (shape.kind != Shape::Kind::kTable &&
+      (is_json ? options_.cells.quoted_nulls.has_value() : !options_.cells.empty())) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(is_json ? "--quoted-nulls applies only to CSV"
+                             : "--null, --null-in, --quoted-nulls, --decimal-mark and "
+                               "--date-format apply only to CSV and JSON",
+                     ": the file is ", Describe(LayoutOf(shape))));
+  }
+  const auto unmatched = tables::ImportRules{.all = options_.cells}.UnmatchedNulls(shape.columns);
+  if (!is_json && !unmatched.empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "--null, --quoted-nulls, --decimal-mark and --date-format apply only to CSV: the file is ",
-        Describe(LayoutOf(shape))));
+        "--null-in ", Readable(unmatched[0]),
+        " is not COLUMN=TEXT with a column of the file, which is ", Describe(LayoutOf(shape))));
   }
   key_columns_.clear();
   for (const std::string& column : options_.key) {
     key_columns_.push_back(ColumnOf(shape, column));
-    if (LayoutOf(shape).format == "json" || ColumnOf(shape, column) < shape.columns.size())
-      continue;
+    if (is_json || ColumnOf(shape, column) < shape.columns.size()) continue;
     return absl::InvalidArgumentError(absl::StrCat(
         "--key ", column, " is not a column: the file is ", Describe(LayoutOf(shape))));
   }
@@ -168,14 +197,7 @@ absl::Status Loader::Prepare(const NamedPath& source, const Shape& shape) {
   if (!replaced.ok()) return replaced.status();
   absl::Status status = table_.BeginFile(source.name, LayoutOf(shape), *replaced);
   if (!status.ok()) return status;
-  if (!cells_ && shape.kind == Shape::Kind::kTable) {
-    std::ranges::for_each(table_.rules().Notes(), options_.note);
-    cells_.emplace(table_.rules(), LayoutOf(shape), table_.KnownTypes());
-  }
-  if (const std::string* value = FindValue(shape.header, table_.rules().all)) {
-    options_.note(absl::StrCat(source.path, ": warning: the header has the null marker or date ",
-                               Printable(*value), ": pass --header no if this line is a row"));
-  }
+  PrepareCells(source, shape);
   begun_ = loading_ = true;
   if (change_ != nullptr && !*replaced && options_.key.empty())
     change_->edits().RequireEmpty(KeysOfFile(source.name, shape));
@@ -324,6 +346,7 @@ absl::Status Loader::Load(const NamedPath& source, RecordFile* file) {
     if (cells_ && record.fault.empty() &&
         cells_->Read(&record.cells, &record.quoted, {path, record.line}, &record.fault))
       record.plain = {};
+    if (json_cells_ && record.fault.empty()) json_cells_->Read(&record, {path, record.line});
     std::string_view value = MakeRow(name, shape, &record);
     const tables::JsonRow* json = shape.kind == Shape::Kind::kTable ? nullptr : &record.json;
     if (record.fault.empty())

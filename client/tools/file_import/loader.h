@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/tools/file_import/import_change.h"
+#include "client/tools/file_import/json_cells.h"
 #include "client/tools/file_import/paths.h"
 #include "client/tools/file_import/record_file.h"
 #include "client/tools/file_import/seen_keys.h"
@@ -22,6 +23,7 @@ struct LoadOptions {
   uint64_t bad_records = 100;     // the load ends at one more
   std::vector<ColumnType> types;  // declared for the table
   tables::CellRules cells;
+  std::map<std::string, std::string> expected_reader;  // see ReaderWarnings
   // If set, CSV files are matched with the table by column name. The table gains the columns of
   // this list and of the first file, so the list must have those of all later files.
   std::optional<std::vector<std::string>> added_columns;
@@ -48,11 +50,15 @@ class Loader {
   // if a file is stored in part. An error states which records are stored.
   absl::Status Finish(absl::Status status);
 
+  // For a dry run, instead of the commit that TypeNotes needs.
+  absl::Status PreviewTypes() { return table_.PreviewTypes(); }
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const { return table_.TypeNotes(); }
   // The conversions of cells, and the doubts about them, as lines for the user.
   std::vector<std::string> CellNotes() const {
-    return cells_ ? cells_->Notes() : std::vector<std::string>();
+    return cells_        ? cells_->Notes()
+           : json_cells_ ? json_cells_->Notes()
+                         : std::vector<std::string>();
   }
 
   uint64_t records() const { return records_; }
@@ -67,6 +73,8 @@ class Loader {
   // Gives `shape` the table's columns, and sets alignment_.
   absl::Status Align(const NamedPath& source, Shape* shape);
   absl::Status Prepare(const NamedPath& source, const Shape& shape);
+  // Requires: the table has begun the file.
+  void PrepareCells(const NamedPath& source, const Shape& shape);
   // FAILED_PRECONDITION if an earlier import seems to have stored the file under another name.
   absl::Status CheckOtherNames(const NamedPath& source, const Shape& shape);
   KeyRange KeysOfFile(const std::string& name, const Shape& shape) const;
@@ -87,6 +95,7 @@ class Loader {
   std::optional<bool> had_keys_;  // the prefix, before the first file
   tables::TableImport table_;
   std::optional<tables::CellReading> cells_;          // from the first file, if it is a table
+  std::optional<JsonCells> json_cells_;               // likewise, if it is JSON
   std::vector<std::string> columns_;                  // of the table, with added_columns
   std::optional<tables::ColumnAlignment> alignment_;  // of the current file
   bool begun_ = false;                                // a file has been prepared

@@ -84,6 +84,9 @@ absl::StatusOr<RecordFile> RecordFile::Open(const std::string& name, Bytes bytes
         ": unpack it or save it as CSV; --format value stores it as one value");
   }
   shape.encoding = hints.encoding.empty() ? GuessEncoding(HeadOf(&bytes)) : hints.encoding;
+  const bool is_legacy = hints.encoding.empty() && !hints.legacy_encoding.empty() &&
+                         !shape.encoding.empty() && !shape.encoding.starts_with("UTF-");
+  if (is_legacy) shape.encoding = hints.legacy_encoding;
   if (shape.encoding.empty() && !hints.format.empty()) shape.encoding = "UTF-8";
   absl::Status status;
   if (!shape.encoding.empty()) {

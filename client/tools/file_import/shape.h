@@ -15,7 +15,8 @@ namespace kvd::files {
 struct Hints {
   std::string format;  // csv, tsv, jsonl, json-array, text or value
   std::string encoding;
-  std::string line_end;  // lf or cr
+  std::string legacy_encoding;  // replaces the guess for a file that is not Unicode
+  std::string line_end;         // lf or cr
   std::optional<char> delimiter;
   std::optional<bool> header, quotes, trim, comments, backslashes;
   std::optional<size_t> skip;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/tools/types/cell_rules.h"
 #include "proto/foundation/encoding/bytes.h"
 
 namespace kvd::tables {
@@ -57,9 +58,13 @@ absl::Status PendingEdits::DeriveTypes(const std::string& prefix, TypesRule rule
 }
 
 absl::StatusOr<PendingEdits::Edit> PendingEdits::Resolve(const std::string& prefix) const {
-  const Edit& intended = intended_.at(prefix);
+  Edit intended = intended_.at(prefix);
   auto now = ReadDescriptor(client_, prefix);
   if (!now.ok()) return now.status();
+  // Of two imports that create a table, the first one to commit sets its key.
+  if (*now && intended.after && (!intended.before || intended.before->rules != (*now)->rules) &&
+      intended.before != intended.after && ConvertAlike(intended.after->rules, (*now)->rules))
+    intended.after->rules = (*now)->rules;
   absl::Status compatible = CheckNoConflict(prefix, intended, WithoutTypes(*now));
   if (!compatible.ok()) return compatible;
   Edit edit{*now, intended.before == intended.after ? *now : intended.after};

@@ -29,19 +29,22 @@ absl::Status OtherLayoutError(const TableLayout& layout, const std::string& pref
                                                  ": ", remedy));
 }
 
+absl::Status CheckDelimiter(const ImportRules& rules, const TableLayout& layout) {
+  return layout.format == "csv" ? rules.CheckDelimiter(layout.delimiter) : absl::OkStatus();
+}
+
 std::string ImportOperation(const std::string& file) {
   return "import of " + Printable(file, /*bytes_max=*/200);
 }
 
-// The length of PREFIX FILE/ in a key that ends with a line number; 0 in any other key.
+}  // namespace
+
 size_t FilePrefixLength(const std::string& key) {
   constexpr size_t kDigits = 10;
   if (key.size() <= kDigits || key[key.size() - kDigits - 1] != '/') return 0;
   return std::all_of(key.end() - kDigits, key.end(), absl::ascii_isdigit) ? key.size() - kDigits
                                                                           : 0;
 }
-
-}  // namespace
 
 absl::Status TableImport::Update(const std::string& prefix, const DescriptorChange& change) {
   return edits_ != nullptr ? edits_->Update(prefix, change)
@@ -85,7 +88,7 @@ absl::Status TableImport::BeginFile(const std::string& name, const TableLayout& 
     return BeginTable(layout, replaced);
   }
   if (!HasSameColumns(layout, layout_)) return OtherLayoutError(layout, prefix_, layout_);
-  if (absl::Status fits = rules_.CheckDelimiter(layout.delimiter); !fits.ok()) return fits;
+  if (absl::Status fits = CheckDelimiter(rules_, layout); !fits.ok()) return fits;
   if (marked_) {
     absl::Status moved = Update(prefix_, [&](std::optional<TableDescriptor> now) {
       if (!now) now = {layout_, {}};
@@ -115,11 +118,12 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
     return OtherLayoutError(layout, prefix_, present);
   TableLayout chosen = joins ? present : layout;
   // Like the types, the rules outlive the table's rows.
-  if (table != nullptr && HasSameColumns(layout, table->second.layout)) {
+  if (table != nullptr && HasSameColumns(layout, table->second.layout) &&
+      (layout.format == "csv" || (layout.format == "json" && (joins || replaced)))) {
     auto stored = DecodeRules(table->second.rules);
     if (!stored.ok()) return stored.status();
     rules_ = InheritRules(*stored, rules_.all);
-    if (absl::Status fits = rules_.CheckDelimiter(layout.delimiter); !fits.ok()) return fits;
+    if (absl::Status fits = CheckDelimiter(rules_, layout); !fits.ok()) return fits;
   }
   stored_rules_ = joins ? table->second.rules : EncodeRules(rules_.all);
   bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());
@@ -265,6 +269,12 @@ absl::Status TableImport::AddRow(const std::string& key, const TypedRow& row, st
     if (absl::Status begun = types->second.Begin(); !begun.ok()) return begun;
   }
   return types->second.Add(row, fault);
+}
+
+absl::Status TableImport::PreviewTypes() {
+  absl::Status status = own_types_ ? own_types_->Preview() : absl::OkStatus();
+  for (auto& [prefix, types] : types_below_) status.Update(types.Preview());
+  return status;
 }
 
 std::vector<std::string> TableImport::TypeNotes() const {

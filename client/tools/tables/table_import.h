@@ -17,6 +17,9 @@
 
 namespace kvd::tables {
 
+// The length of PREFIX FILE/ in a key that ends with a line number; 0 in any other key.
+size_t FilePrefixLength(const std::string& key);
+
 class TableImport {
  public:
   // With `edits`, changes are recorded there instead of being written. Both pointers outlive it.
@@ -56,6 +59,8 @@ class TableImport {
   // Includes the table's options once BeginFile has succeeded.
   const ImportRules& rules() const { return rules_; }
   bool marked() const { return marked_; }
+  // For a dry run, instead of the commit that TypeNotes needs.
+  absl::Status PreviewTypes();
   // After the import has succeeded: the types, and notes on them, as lines for the user.
   std::vector<std::string> TypeNotes() const;
 

@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 
@@ -82,8 +83,7 @@ std::string DescribeTypes(const std::vector<ColumnType>& types) {
   for (size_t at = 0; at < std::min(types.size(), kColumnsMax); ++at) {
     const std::string& name = types[at].name;
     bool plain = !name.empty() && std::ranges::all_of(name, is_plain);
-    absl::StrAppend(&text, at == 0 ? "" : ", ", plain ? name : Printable(name), " ",
-                    types[at].type);
+    absl::StrAppend(&text, at == 0 ? "" : ", ", plain ? name : Readable(name), " ", types[at].type);
   }
   if (types.size() > kColumnsMax)
     absl::StrAppend(&text, " and ", types.size() - kColumnsMax, " more");

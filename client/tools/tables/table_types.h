@@ -56,6 +56,9 @@ class TableTypes {
   // Without edits: repairs the types if another writer has replaced them during the import.
   absl::Status Finish() { return edits_ == nullptr ? Store() : absl::OkStatus(); }
 
+  // For a dry run with edits: derives the types as a commit would now.
+  absl::Status Preview() { return Derive(options_.table).status(); }
+
   // After the import has succeeded: lines for the user.
   std::vector<std::string> Notes() const;
   const std::vector<ColumnType>& types() const { return after_; }

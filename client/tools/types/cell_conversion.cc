@@ -9,6 +9,7 @@
 #include "client/tools/types/cell_kind.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 namespace {
@@ -25,6 +26,7 @@ CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& 
     : rules_(std::move(rules)) {
   for (const std::string& name : columns) {
     Column& column = columns_.emplace_back(Column{name});
+    column.nulls = rules_.NullsOf(name);
     const ColumnType* type = FindColumn(known, name);
     if (type == nullptr || type->empty) continue;
     const bool number =
@@ -34,10 +36,26 @@ CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& 
                      : time && !rules_.time_formats.empty() ? Reading::kTimes
                                                             : Reading::kUnchanged;
     column.declared = type->declared;
+    column.is_declared_text = type->declared && type->type == "text";
     column.addresses = false;
     if (type->type == "text" && !type->declared)
       column.obstacle = "the table stores it as text; drop the table, and import its files again";
   }
+}
+
+bool CellConversion::IsNull(size_t position, const std::string& cell) {
+  Column& column = columns_[position];
+  if (std::ranges::count(column.nulls, cell) != 0) return true;
+  if (cell.empty() || std::ranges::count(rules_.nulls, cell) == 0) return false;
+  if (column.markers++ == 0) column.marker = cell;
+  return !column.is_declared_text;
+}
+
+std::string CellConversion::Erased(size_t position) const {
+  const Column& column = columns_[position];
+  if (column.markers == 0 || column.is_declared_text) return "";
+  return absl::StrCat(column.markers, column.markers == 1 ? " cell" : " cells", " such as ",
+                      Readable(column.marker));
 }
 
 bool CellConversion::Convert(std::vector<std::string>* cells, const std::vector<size_t>& quoted,
@@ -46,8 +64,8 @@ bool CellConversion::Convert(std::vector<std::string>* cells, const std::vector<
   for (size_t at = 0; at < columns_.size() && fault->empty(); ++at) {
     std::string& cell = (*cells)[at];
     if (cell.empty()) continue;
-    if (std::ranges::count(rules_.nulls, cell) != 0 &&
-        (rules_.quoted_nulls.value_or(true) || !std::ranges::binary_search(quoted, at))) {
+    if ((rules_.quoted_nulls.value_or(true) || !std::ranges::binary_search(quoted, at)) &&
+        IsNull(at, cell)) {
       cell.clear();
       changed = true;
     } else if (columns_[at].reading != Reading::kUnchanged) {
@@ -101,8 +119,7 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   }
   if (standard) {
     if (*standard == *cell) return false;
-    if (column->example.empty())
-      column->example = absl::StrCat(Printable(*cell), " is ", *standard);
+    if (column->example.empty()) column->example = absl::StrCat(Readable(*cell), " is ", *standard);
     column->reading = reading;
     column->addresses = column->addresses && IsIpv4Address(*cell);
     *cell = *std::move(standard);
@@ -118,15 +135,15 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   if (column->reading == Reading::kOpen) {
     column->reading = Reading::kUnchanged;
     column->numeric = kind == CellKind::kDecimal;
-    column->obstacle = absl::StrCat("the earlier cell ", Printable(*cell),
+    column->obstacle = absl::StrCat("the earlier cell ", Readable(*cell),
                                     " does not; correct that cell, or name it with --null");
     return false;
   }
-  *fault = absl::StrCat("column ", Printable(column->name), " has ", numbers ? "numbers" : "dates",
-                        ", but ", Printable(*cell), " does not fit ",
+  *fault = absl::StrCat("column ", Readable(column->name), " has ", numbers ? "numbers" : "dates",
+                        ", but ", Readable(*cell), " does not fit ",
                         numbers ? "--decimal-mark" : "--date-format",
                         "; --null reads a cell as NULL, and --type ",
-                        Printable(column->name + "=text"), " keeps the column unchanged");
+                        Readable(column->name + "=text"), " keeps the column unchanged");
   return false;
 }
 
@@ -135,15 +152,21 @@ std::vector<std::string> CellConversion::Notes() const {
   for (const Column& column : columns_) {
     if (!column.example.empty())
       notes.push_back(
-          absl::StrCat("column ", Printable(column.name), " is converted: ", column.example));
+          absl::StrCat("column ", Readable(column.name), " is converted: ", column.example));
     if (!column.example.empty() && column.addresses) {
-      notes.push_back(absl::StrCat("warning: column ", Printable(column.name),
+      notes.push_back(absl::StrCat("warning: column ", Readable(column.name),
                                    " may hold IP addresses: import with --type ",
-                                   Printable(column.name + "=text"), " to keep them"));
+                                   Readable(column.name + "=text"), " to keep them"));
+    }
+    if (column.is_declared_text && column.markers > 0) {
+      notes.push_back(absl::StrCat(
+          "warning: column ", Readable(column.name), " is declared as text, so it keeps ",
+          Readable(column.marker), ": import with --null-in ",
+          ShellArgument(column.name + "=" + column.marker), " if that means no value"));
     }
     if (column.missed.empty()) continue;
-    notes.push_back(absl::StrCat("warning: column ", Printable(column.name),
-                                 " is not converted: ", Printable(column.missed),
+    notes.push_back(absl::StrCat("warning: column ", Readable(column.name),
+                                 " is not converted: ", Readable(column.missed),
                                  " fits the option, but ", column.obstacle));
   }
   return notes;

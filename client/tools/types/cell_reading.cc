@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 
@@ -13,14 +14,18 @@ CellReading::CellReading(const ImportRules& rules, const TableLayout& layout,
                          const std::vector<ColumnType>& known)
     : rules_(rules.all),
       inherits_mark_(rules.inherited.decimal_mark.has_value()),
-      delimiter_(layout.delimiter),
+      first_delimiter_(layout.delimiter),
+      earlier_marks_(layout.columns.size() + 1),
       conversion_(rules.all, layout.columns, known) {
   using enum ColumnDoubts::Known;
   for (const std::string& name : layout.columns) {
     const ColumnType* type = FindColumn(known, name);
-    doubts_.emplace_back(name, type == nullptr || type->empty ? kNothing
-                               : type->type == "text"         ? kText
-                                                              : kOther);
+    doubts_.emplace_back(name,
+                         type == nullptr || type->empty            ? kNothing
+                         : type->type == "text"                    ? kText
+                         : type->declared || type->type == "jsonb" ? kDeclared
+                                                                   : kOther,
+                         layout.format == "json");
   }
 }
 
@@ -40,20 +45,66 @@ bool CellReading::Read(std::vector<std::string>* cells, std::vector<size_t>* quo
   return changed;
 }
 
+bool CellReading::ReadMember(JsonMember* member, const RowPlace& place, std::string* fault) {
+  const bool is_string = member->kind >= CellKind::kDate && member->kind <= CellKind::kText;
+  bool changed = false;
+  if (is_string && !rules_.empty()) {
+    std::vector<std::string> cell = {member->text};
+    changed = cell[0].empty() ? conversion_.IsNull(0, "") : conversion_.Convert(&cell, {}, fault);
+    if (changed) {
+      member->kind = cell[0].empty() ? CellKind::kNull : ClassifyJsonString(cell[0]);
+      member->text = std::move(cell[0]);
+    }
+  }
+  if (fault->empty()) doubts_[0].Add(member->text, member->kind, place);
+  return changed;
+}
+
+void CellReading::BeginFile(const std::string& name, char delimiter) {
+  earlier_marks_ = MarkWarnings();
+  file_ = name;
+  delimiter_ = delimiter;
+  conversion_.BeginFile();
+  for (ColumnDoubts& column : doubts_) column.BeginFile();
+}
+
+bool CellReading::CommasLikely() const {
+  return !rules_.decimal_mark &&
+         (std::ranges::any_of(doubts_, &ColumnDoubts::has_decimal_comma) ||
+          (delimiter_ == ';' && std::ranges::none_of(doubts_, &ColumnDoubts::has_decimal_point)));
+}
+
+std::vector<std::string> CellReading::MarkWarnings() const {
+  std::vector<std::string> warnings = earlier_marks_;
+  const bool commas_likely = CommasLikely();
+  for (size_t at = 0; at < doubts_.size() && commas_likely; ++at) {
+    if (warnings[at].empty()) warnings[at] = doubts_[at].ThousandsWarning();
+  }
+  const std::string cell = conversion_.UnconfirmedCell();
+  if (warnings.back().empty() && !cell.empty() &&
+      (inherits_mark_ || delimiter_ != first_delimiter_)) {
+    warnings.back() = absl::StrCat(
+        "warning: ", Readable(cell), " is read as an integer, by the ",
+        inherits_mark_ ? "table's" : "command's", " decimal mark: import with --decimal-mark ",
+        rules_.decimal_mark == ',' ? "." : ",", " if it has decimals (in ", file_, ")");
+  }
+  return warnings;
+}
+
 std::vector<std::string> CellReading::Notes() const {
   std::vector<std::string> notes = conversion_.Notes();
-  if (const std::string cell = conversion_.UnconfirmedCell(); inherits_mark_ && !cell.empty()) {
-    notes.push_back(absl::StrCat(
-        "warning: ", Printable(cell),
-        " is read as an integer, by the table's decimal mark: import with --decimal-mark ",
-        rules_.decimal_mark == ',' ? "." : ",", " if it has decimals"));
-  }
-  const bool commas_likely =
-      !rules_.decimal_mark &&
-      (std::ranges::any_of(doubts_, &ColumnDoubts::has_decimal_comma) ||
-       (delimiter_ == ';' && std::ranges::none_of(doubts_, &ColumnDoubts::has_decimal_point)));
-  for (const ColumnDoubts& column : doubts_)
+  std::ranges::copy_if(MarkWarnings(), std::back_inserter(notes),
+                       [](const std::string& warning) { return !warning.empty(); });
+  const bool commas_likely = CommasLikely();
+  for (size_t at = 0; at < doubts_.size(); ++at) {
+    const ColumnDoubts& column = doubts_[at];
     std::ranges::move(column.Warnings(commas_likely), std::back_inserter(notes));
+    if (const std::string erased = conversion_.Erased(at); !erased.empty() && column.HasWords()) {
+      notes.push_back(absl::StrCat("column ", Readable(column.name()),
+                                   " is text, and --null has erased ", erased,
+                                   "; --null-in limits a marker to one column"));
+    }
+  }
   return notes;
 }
 

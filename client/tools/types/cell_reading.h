@@ -1,5 +1,5 @@
-// The reading of the cells of one import's CSV files: applies the user's rules, and collects the
-// doubts that they leave. Pure; used by one thread.
+// The reading of the cells of one import's CSV files, or of one field of its JSON files: applies
+// the user's rules, and collects the doubts that they leave. Pure; used by one thread.
 #pragma once
 
 #include <string>
@@ -20,13 +20,25 @@ class CellReading {
   // JoinCsv.
   bool Read(std::vector<std::string>* cells, std::vector<size_t>* quoted, const RowPlace& place,
             std::string* fault);
+  // For JSON: converts a string to another one or to null. Returns whether it has changed.
+  bool ReadMember(JsonMember* member, const RowPlace& place, std::string* fault);
+  // For CSV, before each file: another program may have written it, with another decimal mark.
+  void BeginFile(const std::string& name, char delimiter);
+
   // Lines for the user.
   std::vector<std::string> Notes() const;
 
  private:
+  // Of the current file, by column; the last entry is about the table's decimal mark.
+  std::vector<std::string> MarkWarnings() const;
+  bool CommasLikely() const;
+
   const CellRules rules_;
   const bool inherits_mark_;
-  const char delimiter_;
+  const char first_delimiter_;
+  char delimiter_ = first_delimiter_;
+  std::string file_;
+  std::vector<std::string> earlier_marks_;  // the first of each entry of MarkWarnings
   CellConversion conversion_;
   std::vector<ColumnDoubts> doubts_;
 };

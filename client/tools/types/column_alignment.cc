@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 namespace {
@@ -11,7 +11,7 @@ namespace {
 // The size of `table` if the column `name` of `file` matches none.
 size_t PositionInTable(const std::string& name, const std::vector<std::string>& file,
                        const std::vector<std::string>& table) {
-  auto similar = [&name](const std::string& other) { return absl::EqualsIgnoreCase(name, other); };
+  auto similar = [&name](const std::string& other) { return EqualsInAnyCase(name, other); };
   auto found = std::ranges::find(table, name);
   if (found == table.end() && std::ranges::count_if(file, similar) == 1 &&
       std::ranges::count_if(table, similar) == 1)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -11,40 +12,20 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/tools/types/local_forms.h"
+#include "mapreduce/sql/values/figures.h"
+#include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 namespace {
 
-bool IsNullMarker(std::string_view cell) {
-  constexpr std::string_view kMarkers[] = {
-      "n/a",    "na",  "n.a.",    "#n/a", "null",    "(null)",  "\\n",
-      "none",   "nil", "missing", "nat",  "-",       "--",      "\u2013",
-      "\u2014", "?",   ".",       " ",    "#value!", "#div/0!", "#nv"};
-  return std::ranges::any_of(
-      kMarkers, [&](auto marker) { return absl::EqualsIgnoreCase(ToAbsl(cell), ToAbsl(marker)); });
-}
+constexpr sql::Type kDeclarable[] = {sql::Type::kNumeric, sql::Type::kTimestampTz,
+                                     sql::Type::kInterval};
 
 // Only programs write these, so they mean NULL in a column of text too.
 bool IsGeneratedMarker(std::string_view cell) {
   return cell == "NULL" || cell == "\\N" || cell == "#N/A";
-}
-
-// A number with a currency or a percent sign, or with the sign of an accountant.
-bool IsAmount(std::string_view cell) {
-  auto strip = [&cell](std::initializer_list<std::string_view> affixes) {
-    const size_t before = cell.size();
-    for (std::string_view affix : affixes) {
-      if (cell.starts_with(affix)) cell.remove_prefix(affix.size());
-      if (cell.ends_with(affix)) cell.remove_suffix(affix.size());
-    }
-    return cell.size() != before;
-  };
-  bool marked = cell.ends_with('-') || (cell.starts_with('(') && cell.ends_with(')'));
-  strip({"(", ")", "-"});
-  marked |= strip({"$", "\u20ac", "\u00a3", "\u00a5", "\u20b9", "%", "EUR", "USD", "GBP", "CHF"});
-  strip({" ", "\u00a0"});
-  return marked && (StandardNumber(cell, '.') || StandardNumber(cell, ','));
 }
 
 // Such as order_date, createdAt or "Due date".
@@ -68,7 +49,8 @@ const std::vector<TimeFormat>& CommonTimeFormats() {
          {"%d.%m.%Y", "%d/%m/%Y", "%m/%d/%Y", "%d-%m-%Y", "%m-%d-%Y", "%Y/%m/%d", "%Y.%m.%d",
           "%Y-%m-%d", "%d.%m.%y", "%d/%m/%y", "%m/%d/%y", "%b %d %Y", "%b %d, %Y", "%d %b %Y",
           "%d-%b-%Y", "%d-%b-%y", "%a, %d %b %Y", "%a, %b %d, %Y"}) {
-      for (const char* time : {"", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p"})
+      for (const char* time :
+           {"", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p", " %H:%M:%S %z"})
         all.push_back(TimeFormat::Parse(absl::StrCat(date, time)).value());
     }
     return all;
@@ -78,10 +60,11 @@ const std::vector<TimeFormat>& CommonTimeFormats() {
 
 }  // namespace
 
-ColumnDoubts::ColumnDoubts(std::string name, Known known)
+ColumnDoubts::ColumnDoubts(std::string name, Known known, bool is_json)
     : name_(std::move(name)),
       known_(known),
-      may_be_serial_(known == Known::kNothing && NamesTime(name_)) {}
+      is_json_(is_json),
+      may_be_serial_(known == Known::kNothing && !is_json && NamesTime(name_)) {}
 
 void ColumnDoubts::AddSerial(std::string_view cell, const RowPlace& place) {
   constexpr double kYear1990 = 32'874, kYear2050 = 54'789;
@@ -92,7 +75,7 @@ void ColumnDoubts::AddSerial(std::string_view cell, const RowPlace& place) {
 
 void ColumnDoubts::Finding::Add(std::string_view cell, const RowPlace& place) {
   if (count++ == 0)
-    first = absl::StrCat(Printable(cell), " at ", ToAbsl(place.file), ":", place.line);
+    first = absl::StrCat(Readable(cell), " at ", ToAbsl(place.file), ":", place.line);
 }
 
 void ColumnDoubts::AddDecimal(std::string_view cell, const RowPlace& place) {
@@ -108,107 +91,163 @@ void ColumnDoubts::AddDecimal(std::string_view cell, const RowPlace& place) {
   }
 }
 
-void ColumnDoubts::AddText(std::string_view cell, const RowPlace& place) {
-  constexpr size_t kFormBytesMax = 48;
-  if (IsNullMarker(cell)) return markers_[std::string(cell)].Add(cell, place);
-  ++texts_;
-  if (cell.size() > kFormBytesMax || cell.find_first_of("0123456789") == cell.npos)
-    return others_.Add(cell, place);
-  const bool comma = StandardNumber(cell, ',').has_value(),
-             point = StandardNumber(cell, '.').has_value();
-  if (comma) commas_.Add(cell, place);
-  if (point) points_.Add(cell, place);
-  if (comma || point || AddTime(cell, place)) return;
-  (IsAmount(cell) ? amounts_ : others_).Add(cell, place);
+void ColumnDoubts::BeginFile() {
+  had_decimal_point_ |= std::exchange(has_decimal_point_, false);
+  thousands_ = {};
 }
 
-bool ColumnDoubts::AddTime(std::string_view cell, const RowPlace& place) {
+void ColumnDoubts::AddText(std::string_view cell, const RowPlace& place) {
+  constexpr size_t kWordsMax = 5;
+  auto word = words_.find(cell);
+  if (word == words_.end() || words_.size() > 2) ++texts_;
+  if (word != words_.end()) return word->second.Add(cell, place);
+  const sql::Figure figure = sql::FigureOf(cell);
+  if (figure == sql::Figure::kNone) {
+    const bool is_listed = words_.size() < kWordsMax || IsGeneratedMarker(cell);
+    return (is_listed ? words_[std::string(cell)] : other_words_).Add(cell, place);
+  }
+  figures_.Add(cell, place);
+  has_leading_zero_ |= cell[0] == '0';
+  if (StandardNumber(cell, ',')) commas_.Add(cell, place);
+  if (StandardNumber(cell, '.')) points_.Add(cell, place);
+  if (figure == sql::Figure::kTime) {
+    ++time_figures_;
+    AddTime(cell, place);
+  }
+  for (size_t i = 0; i < casts_.size(); ++i) {
+    sql::Context context;
+    sql::ParseValue(kDeclarable[i], cell, context);
+    casts_[i] += context.failed() ? 0 : 1;
+  }
+}
+
+void ColumnDoubts::AddTime(std::string_view cell, const RowPlace& place) {
   // After these, only the formats that have fitted a cell are tried.
   constexpr uint64_t kExploredTexts = 10;
   const std::vector<TimeFormat>& formats = CommonTimeFormats();
-  bool fits = false;
   for (size_t i = 0; i < formats.size(); ++i) {
-    // 1.2.10 is a version rather than a date.
-    if (cell.size() < 8 && formats[i].text().starts_with("%d.")) continue;
-    if ((texts_ > kExploredTexts && !times_.contains(i)) || !formats[i].Standard(cell)) continue;
+    if ((time_figures_ > kExploredTexts && !times_.contains(i)) || !formats[i].Standard(cell))
+      continue;
     times_[i].Add(cell, place);
-    fits = true;
   }
-  return fits;
 }
 
-std::string ColumnDoubts::LocalFormWarning(bool commas_likely) const {
-  if (IsMostText(commas_) || IsMostText(points_)) {
-    const bool comma = commas_.count > points_.count, point = points_.count > commas_.count;
-    const char* marks = comma ? "," : point ? "." : commas_likely ? ", or ." : ". or ,";
-    return absl::StrCat("has numbers such as ", (comma ? commas_ : points_).first,
-                        ": import with --decimal-mark ", marks);
-  }
+uint64_t ColumnDoubts::Typed() const {
+  return std::accumulate(&kinds_[1], &kinds_[static_cast<size_t>(CellKind::kText)], uint64_t{0});
+}
+
+uint64_t ColumnDoubts::Words() const { return Count(CellKind::kText) - figures_.count; }
+
+bool ColumnDoubts::IsText() const {
+  return known_ == Known::kText || (Count(CellKind::kText) > 0 && known_ == Known::kNothing);
+}
+
+bool ColumnDoubts::HasMostlyValues() const {
+  uint64_t repeated = 0;
+  for (const auto& [word, found] : words_) repeated = std::max(repeated, found.count - 1);
+  const uint64_t values = Typed() + figures_.count;
+  return known_ == Known::kOther || (values > 0 && values >= Words() - repeated);
+}
+
+std::string ColumnDoubts::TypeOption(const char* type) const {
+  return "--type " + ShellArgument(absl::StrCat(name_, "=", type));
+}
+
+std::string ColumnDoubts::TimeWarning() const {
   uint64_t most = 0;
   for (const auto& [format, found] : times_) most = std::max(most, found.count);
   std::vector<std::string> options;
-  std::string example;
+  std::string example = figures_.first;
   for (const auto& [format, found] : times_) {
-    if (found.count < most || !IsMostText(found)) continue;
+    if (found.count < most || !IsMostFigures(found)) continue;
     options.push_back(absl::StrCat("--date-format '", CommonTimeFormats()[format].text(), "'"));
     example = found.first;
+  }
+  for (size_t i = 1; i < casts_.size() && options.empty(); ++i) {
+    if (casts_[i] == figures_.count)
+      options.push_back(TypeOption(sql::TypeName(kDeclarable[i]).data()));
   }
   if (!options.empty())
     return absl::StrCat("has dates such as ", example, ": import with ",
                         absl::StrJoin(options, " or "));
-  if (5 * others_.count > texts_ || texts_ == 0) return "";
-  for (const Finding* form : {&amounts_, &commas_, &points_}) {
-    if (form->count > 0)
-      return absl::StrCat("has amounts such as ", form->first,
-                          ", which no option converts: save them as plain numbers");
-  }
-  return absl::StrCat("has dates of several forms, such as ", times_.begin()->second.first,
-                      ": import with a --date-format for each");
+  if (!times_.empty())
+    return absl::StrCat("has dates of several forms, such as ", times_.begin()->second.first,
+                        ": import with a --date-format for each");
+  return absl::StrCat("has dates such as ", example,
+                      ": import with a --date-format if they have a ",
+                      "year, a month and a day, or else with ", TypeOption("text"));
 }
 
-std::string ColumnDoubts::MarkerWarning(bool among_values) const {
-  std::string example, options;
-  for (const auto& [marker, found] : markers_) {
-    if (!among_values && !IsGeneratedMarker(marker)) continue;
-    if (example.empty()) example = found.first;
-    absl::StrAppend(&options, " --null='", marker, "'");
+std::string ColumnDoubts::FigureWarning(bool commas_likely) const {
+  if (2 * time_figures_ > figures_.count) return TimeWarning();
+  if (casts_[0] == figures_.count) {
+    return absl::StrCat("has numbers such as ", figures_.first, ": import with ",
+                        TypeOption("numeric"), " if they are quantities, and else with ",
+                        TypeOption("text"));
   }
-  return options.empty() ? ""
-                         : absl::StrCat("has ", example, ", which is stored as text: import with",
-                                        options, " if that means no value");
+  if (IsMostFigures(commas_) || IsMostFigures(points_)) {
+    const bool comma = commas_.count > points_.count, point = points_.count > commas_.count;
+    const char* marks = comma ? "," : point ? "." : commas_likely ? ", or ." : ". or ,";
+    return absl::StrCat("has numbers such as ", (comma ? commas_ : points_).first, ": import with ",
+                        is_json_ ? TypeOption("numeric") + " " : "", "--decimal-mark ", marks);
+  }
+  return absl::StrCat(
+      "has amounts such as ", figures_.first,
+      ", which no option converts: save them as plain numbers, read single ones as NULL "
+      "with --null-in, or import with ",
+      TypeOption("text"));
+}
+
+std::string ColumnDoubts::MarkerWarning() const {
+  const bool among_values = HasMostlyValues();
+  std::string example, options;
+  for (const auto& [word, found] : words_) {
+    if (!among_values && !IsGeneratedMarker(word)) continue;
+    if (example.empty()) example = found.first;
+    absl::StrAppend(&options, among_values ? " --null-in " + ShellArgument(name_ + "=" + word)
+                                           : " --null=" + ShellArgument(word));
+  }
+  if (options.empty()) return "";
+  return absl::StrCat(
+      "has ", example, ", which is stored as text: import with", options, " if that means no value",
+      among_values && other_words_.count > 0
+          ? absl::StrCat("; ", other_words_.count, " further cells have other texts, first ",
+                         other_words_.first)
+          : "");
+}
+
+std::string ColumnDoubts::ThousandsWarning() const {
+  if (IsText() || has_decimal_point_ || thousands_.count == 0) return "";
+  return absl::StrCat("warning: column ", Readable(name_), " reads ", thousands_.first,
+                      " as a fraction: import with --decimal-mark , if the point ",
+                      "separates thousands, or else with --decimal-mark .");
 }
 
 std::vector<std::string> ColumnDoubts::Warnings(bool commas_likely) const {
   std::vector<std::string> warnings;
   auto warn = [&](const std::string& text) {
     if (!text.empty())
-      warnings.push_back(absl::StrCat("warning: column ", Printable(name_), " ", text));
+      warnings.push_back(absl::StrCat("warning: column ", Readable(name_), " ", text));
   };
-  uint64_t typed = 0;
-  for (size_t kind = 1; kind < static_cast<size_t>(CellKind::kText); ++kind) typed += kinds_[kind];
-  const bool is_text =
-      known_ == Known::kText || (Count(CellKind::kText) > 0 && known_ == Known::kNothing);
-  if (known_ != Known::kText) {
-    const std::string local = LocalFormWarning(commas_likely);
-    if (!local.empty()) warn("is ordered as text, but " + local);
-    if (!local.empty() && others_.count > 0) warn("also has " + others_.first + ": see --null");
-    warn(MarkerWarning(!local.empty() || (typed > 0 && texts_ == 0)));
+  const bool is_text = IsText();
+  // A declared type rejects the cells that it cannot read.
+  if (known_ == Known::kNothing || known_ == Known::kOther) {
+    const bool has_codes = codes_of_one_width_.holds() && has_leading_zero_;
+    if (figures_.count > 0 && HasMostlyValues() && !has_codes)
+      warn("is ordered as text, but " + FigureWarning(commas_likely));
+    warn(MarkerWarning());
   }
-  if (!is_text && !has_decimal_point_ && thousands_.count > 0 && commas_likely) {
-    warn(absl::StrCat("reads ", thousands_.first,
-                      " as a fraction: import with --decimal-mark , if the point ",
-                      "separates thousands, or else with --decimal-mark ."));
-  }
-  if (!is_text && known_ == Known::kNothing && !has_decimal_point_ && codes_.count > 0) {
+  if (!is_text && known_ == Known::kNothing && !has_decimal_point_ && !had_decimal_point_ &&
+      codes_.count > 0) {
     warn(absl::StrCat("reads ", codes_.first, " as a number with an exponent: import with --type ",
-                      Printable(name_ + "=text"), " if it is a code"));
+                      Readable(name_ + "=text"), " if it is a code"));
   }
   if (may_be_serial_ && serials_.count > 0) {
     warn(absl::StrCat("reads ", serials_.first, " as a number: if it is a spreadsheet's date, ",
                       "format the column as dates and save the file again, or else import with ",
-                      "--type ", Printable(name_ + "=numeric")));
+                      "--type ", Readable(name_ + "=numeric")));
   }
-  if (quoted_empty_.count > 0 && (is_text || (typed == 0 && known_ == Known::kNothing))) {
+  if (quoted_empty_.count > 0 && (is_text || (Typed() == 0 && known_ == Known::kNothing))) {
     warn(absl::StrCat("reads ", quoted_empty_.first,
                       " as NULL: import with --quoted-nulls no to keep the empty ",
                       "text, or else with --quoted-nulls yes"));

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 namespace {
@@ -30,20 +31,18 @@ absl::StatusOr<std::string> CanonicalType(std::string name) {
     if (name == type || others.contains(name)) return type;
   }
   return absl::InvalidArgumentError(absl::StrCat(
-      Printable(name), " is not a valid type: use boolean, bigint, numeric, double precision, ",
+      Readable(name), " is not a valid type: use boolean, bigint, numeric, double precision, ",
       "text, date, timestamp, timestamptz, interval or jsonb",
       absl::StrContains(name, '(') ? ", without a length or precision" : ""));
 }
 
 absl::StatusOr<std::string> ExactColumnName(const TableLayout& layout, const std::string& name) {
   if (layout.format == "json" || std::ranges::count(layout.columns, name) > 0) return name;
-  auto matches = [&name](const std::string& column) {
-    return absl::EqualsIgnoreCase(column, name);
-  };
+  auto matches = [&name](const std::string& column) { return EqualsInAnyCase(column, name); };
   if (std::ranges::count_if(layout.columns, matches) == 1)
     return *std::ranges::find_if(layout.columns, matches);
   return absl::InvalidArgumentError(
-      absl::StrCat(Printable(name), " is not a column of ", Describe(layout)));
+      absl::StrCat(Readable(name), " is not a column of ", Describe(layout)));
 }
 
 }  // namespace
@@ -54,7 +53,7 @@ absl::StatusOr<std::vector<ColumnType>> ParseDeclarations(const std::vector<std:
     size_t equals = text.rfind('=');
     if (equals == text.npos || equals == 0) {
       return absl::InvalidArgumentError(
-          absl::StrCat(Printable(text), " is not of the form COLUMN=TYPE, such as price=numeric"));
+          absl::StrCat(Readable(text), " is not of the form COLUMN=TYPE, such as price=numeric"));
     }
     auto type = CanonicalType(text.substr(equals + 1));
     if (!type.ok()) return type.status();
@@ -76,7 +75,7 @@ absl::StatusOr<std::vector<ColumnType>> MatchColumns(const TableLayout& layout,
     declaration.name = *std::move(name);
     if (names.insert(declaration.name).second) continue;
     return absl::InvalidArgumentError(
-        absl::StrCat("the type of column ", Printable(declaration.name), " is given twice"));
+        absl::StrCat("the type of column ", Readable(declaration.name), " is given twice"));
   }
   return declarations;
 }

@@ -8,6 +8,7 @@
 #include "mapreduce/sql/values/json.h"
 #include "mapreduce/sql/values/text_form.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::tables {
 namespace {
@@ -17,8 +18,10 @@ constexpr uint64_t kOutliersMax = 1000;
 
 size_t IndexOf(CellKind kind) { return static_cast<size_t>(kind); }
 
+bool IsWidest(const std::string& type) { return type == "text" || type == "jsonb"; }
+
 std::string PlaceOf(const TypedRow& row) {
-  if (row.line == 0) return "key " + Printable(row.source, /*bytes_max=*/200);
+  if (row.line == 0) return "key " + Readable(row.source, /*bytes_max=*/200);
   return absl::StrCat(ToAbsl(row.source), ":", row.line);
 }
 
@@ -68,14 +71,14 @@ TypeInference::Outcome TypeInference::Add(const TypedRow& row, std::string* faul
 bool TypeInference::AddExample(CellKind kind, std::string_view text, const TypedRow& row,
                                Column* column) {
   if (kind == CellKind::kNull) return false;
-  column->examples.emplace_back(kind, absl::StrCat(Printable(text), " at ", PlaceOf(row)));
+  column->examples.emplace_back(kind, absl::StrCat(Readable(text), " at ", PlaceOf(row)));
   return true;
 }
 
 bool TypeInference::TakeError(const Column& column, std::string* fault) {
   context_.arena.Clear();
   if (!context_.failed()) return false;
-  *fault = absl::StrCat("column ", Printable(column.name), " is declared as ",
+  *fault = absl::StrCat("column ", Readable(column.name), " is declared as ",
                         ToAbsl(sql::TypeName(*column.declared)), ": ",
                         std::exchange(context_.error, {}));
   return true;
@@ -103,7 +106,7 @@ TypeInference::Outcome TypeInference::AddCells(const TypedRow& row, std::string*
 bool TypeInference::FitsMembers(const TypedRow& row, std::string* fault) {
   if (!row.json->is_object) {
     *fault = absl::StrCat("the record is not an object, but the field ",
-                          Printable(declared_[0].name), " has a declared type");
+                          Readable(declared_[0].name), " has a declared type");
     return false;
   }
   return std::ranges::all_of(row.json->members, [&](const JsonMember& member) {
@@ -126,7 +129,7 @@ TypeInference::Column* TypeInference::ColumnOfField(const std::string& name, siz
   bool allowed =
       columns_.size() < kJsonColumnsMax && !name.empty() && name.size() <= kJsonNameBytesMax;
   if (!allowed && !known_.contains(name)) {
-    if (omitted_field_.empty()) omitted_field_ = Printable(name);
+    if (omitted_field_.empty()) omitted_field_ = Readable(name);
     return nullptr;
   }
   *added = true;
@@ -180,7 +183,7 @@ absl::Status TypeInference::Declare(const std::vector<ColumnType>& stored,
                                 : !stored.empty() && stored.size() < kJsonColumnsMax;
     if (!holds) {
       return absl::FailedPreconditionError(absl::StrCat(
-          "the table has rows whose column ", Printable(declaration.name),
+          "the table has rows whose column ", Readable(declaration.name),
           old != nullptr ? " is " + old->type : " has no known type", ", and may not fit ",
           declaration.type, ": declare the type with kvctl table set-type, which checks them"));
     }
@@ -200,7 +203,7 @@ absl::StatusOr<std::vector<ColumnType>> TypeInference::TypesWith(
     if (non_object_.empty() && (column == columns_.end() || FirstMisfit(*column, old.type).empty()))
       continue;
     return absl::FailedPreconditionError(
-        absl::StrCat("another writer has declared column ", Printable(old.name), " as ", old.type,
+        absl::StrCat("another writer has declared column ", Readable(old.name), " as ", old.type,
                      " meanwhile, and the records may not fit: import them again"));
   }
   std::vector<ColumnType> added = types();
@@ -219,7 +222,7 @@ std::string TypeInference::FirstMisfit(const Column& column, const std::string& 
   return "";
 }
 
-// Empty unless nearly all values of a text or jsonb column have a narrower type.
+// Empty unless most values of a text or jsonb column have a narrower type.
 std::string TypeInference::OutlierNote(const Column& column, const std::string& remedy) const {
   auto count = [&column](const Kinds& kinds) {
     uint64_t values = 0;
@@ -227,9 +230,11 @@ std::string TypeInference::OutlierNote(const Column& column, const std::string& 
       values += kinds[kind] ? column.counts[kind] : 0;
     return values;
   };
+  const size_t last =
+      IndexOf(InferredType(column) == "jsonb" ? CellKind::kText : CellKind::kTimestampTz);
   std::string best;
   uint64_t fitting = 0;
-  for (size_t kind = IndexOf(CellKind::kNull) + 1; kind < IndexOf(CellKind::kText); ++kind) {
+  for (size_t kind = IndexOf(CellKind::kNull) + 1; kind <= last; ++kind) {
     std::string type = TypeOfKind(static_cast<CellKind>(kind));
     uint64_t values = count(KindsHeldBy(type));
     if (values <= fitting) continue;
@@ -237,12 +242,14 @@ std::string TypeInference::OutlierNote(const Column& column, const std::string& 
     best = std::move(type);
   }
   uint64_t all = count(Kinds().set()), outliers = all - fitting;
-  bool few = outliers * 10 <= all || (outliers == 1 && fitting > 1);
+  const bool has_words =
+      column.counts[IndexOf(CellKind::kText)] + column.counts[IndexOf(CellKind::kJson)] > 0;
+  const bool few = outliers < fitting || !has_words;
   if (outliers == 0 || outliers > kOutliersMax || !few) return "";
-  return absl::StrCat("column ", Printable(column.name), " is ", InferredType(column), " because ",
+  return absl::StrCat("column ", Readable(column.name), " is ", InferredType(column), " because ",
                       outliers, " of ", all, " values ", outliers == 1 ? "is" : "are", " not ",
                       best, outliers == 1 ? ": " : ", first ", FirstMisfit(column, best), "; ",
-                      remedy, " ", Printable(column.name + "=" + best, /*bytes_max=*/300),
+                      remedy, " ", Readable(column.name + "=" + best, /*bytes_max=*/300),
                       " overrides that");
 }
 
@@ -256,19 +263,26 @@ std::vector<std::string> TypeInference::Notes(const std::vector<ColumnType>& bef
   for (const Column& column : columns_) {
     const ColumnType* old = FindColumn(before, column.name);
     const ColumnType* now = FindColumn(after, column.name);
-    if (now == nullptr && omitted.empty()) omitted = Printable(column.name);
+    if (now == nullptr && omitted.empty()) omitted = Readable(column.name);
     if (now == nullptr || now->declared) continue;
     if (old == nullptr || old->empty) {
       if (std::string note = OutlierNote(column, remedy); !note.empty()) notes.push_back(note);
     } else if (old->type != now->type) {
-      notes.push_back(absl::StrCat("column ", Printable(column.name), " changes from ", old->type,
-                                   " to ", now->type, " because of ",
-                                   FirstMisfit(column, old->type)));
+      notes.push_back(absl::StrCat(IsWidest(now->type) ? "warning: " : "", "column ",
+                                   Readable(column.name), " changes from ", old->type, " to ",
+                                   now->type, " because of ", FirstMisfit(column, old->type)));
+    } else if (const std::string own = InferredType(column);
+               IsWidest(now->type) && !own.empty() && own != now->type &&
+               WiderType(layout_.format, own, now->type) == now->type) {
+      notes.push_back(absl::StrCat(
+          "warning: column ", Readable(column.name), " stays ", now->type,
+          " because of earlier rows, although the new values are ", own,
+          ": if those rows are replaced or deleted, kvctl table infer corrects the type"));
     }
   }
   for (const ColumnType& declaration : declarations_) {
     if (layout_.format == "json" && !positions_.contains(declaration.name))
-      notes.push_back("warning: no record has the field " + Printable(declaration.name));
+      notes.push_back("warning: no record has the field " + Readable(declaration.name));
   }
   if (!omitted.empty() && !after.empty()) {
     notes.push_back(absl::StrCat("some fields, first ", omitted, ", are not columns: the limit is ",
