@@ -49,6 +49,14 @@ def test_the_examples_of_the_guide_run(db, kvd_store, python, page):
     python("-c", program.replace("127.0.0.1:7480", kvd_store.address))
 
 
+def test_the_program_of_the_main_readme_runs(db, python):
+    db.put("stock/mug", "10")
+    python("-c", examples(SOURCE / "README.md"))
+    assert db.get("stock/mug") == b"9"
+    with db.queue("shipments").take() as work:
+        assert work.value == b"mug for ann"
+
+
 def test_the_tutorial_is_short_and_prints_what_it_shows(db, python):
     page = SOURCE / "docs/guides/shop.md"
     assert len(examples(page).splitlines()) < 150

@@ -19,17 +19,29 @@ Record = dict[str, Any]
 RESULTS = SOURCE / "tests/bench/results"
 BLOCK = re.compile(r"(<!-- benchmark (\S+) -->\n).*?(<!-- end -->)", re.S)
 HEADLINE_COLUMNS = ("Workload", "kvd", "Compared with")
-# The label of each headline, with its benchmark, row, columns of kvd and of the peer, and unit.
+# The label of each headline, with its benchmark, the first cells of its row, the columns of kvd
+# and of the peer, and the unit.
+RATES = ("kvd", "etcd", "per second")
+APPLICATION = ("kvd, per s", "PostgreSQL, per s", "per second")
+TIMES = ("kvd, s", "DuckDB, s", "s")
 HEADLINES = {
-    "Puts of 256 B, 64 in flight, three replicas":
-        ("etcd", "Unary puts per s", "kvd", "etcd", "per second"),
+    "Puts through the C++ client, 256 in flight":
+        ("etcd", ["SDK puts per s, 256 in flight"], *RATES),
+    "Linearizable gets through the C++ client": ("etcd", ["SDK gets per s"], *RATES),
+    "Puts as single gRPC calls, 64 in flight": ("etcd", ["Unary puts per s"], *RATES),
+    "Gets through etcd's API, 64 in flight":
+        ("etcd-api", ["Range of one key"], "kvd, per s", "etcd, per s", "per second"),
     "Pause of writes when the leader is killed":
-        ("etcd", "Write pause after SIGKILL of the leader, ms", "kvd", "etcd", "ms"),
-    "Reads of one key through etcd's API, 64 in flight, three replicas":
-        ("etcd-api", "Range of one key", "kvd, per s", "etcd, per s", "per second"),
-    "SQL sum by a million groups over 10 million rows, one store":
-        ("sql", "Sum by customer, with all rows of the result", "kvd, s", "DuckDB, s", "s"),
-    "Word count of 200 MB of text, one store": ("jobs", "`word-count`", "kvd, s", "DuckDB, s", "s"),
+        ("etcd", ["Write pause after SIGKILL of the leader, ms"], "kvd", "etcd", "ms"),
+    "Transfers between two accounts, 32 clients":
+        ("postgres", ["Read two accounts and write both", "32"], *APPLICATION),
+    "Queue items pushed, taken and completed, 32 clients":
+        ("postgres", ["Push, take, done", "32"], *APPLICATION),
+    "Records found by a unique index, one client":
+        ("postgres", ["Find a record by its unique index", "1"], *APPLICATION),
+    "SQL sum by a million groups over 10 million rows":
+        ("sql", ["Sum by customer, with all rows of the result"], *TIMES),
+    "Word count of 200 MB of text": ("jobs", ["`word-count`"], *TIMES),
 }
 
 
@@ -76,9 +88,11 @@ def headlines(records: dict[str, Record]) -> str:
     rows = []
     for label, (name, row, ours, theirs, unit) in HEADLINES.items():
         record = records[name]
-        cells = dict(zip(record["columns"], {one[0]: one for one in record["rows"]}[row]))
+        found = next(one for one in record["rows"] if one[:len(row)] == row)
+        cells = dict(zip(record["columns"], found))
         peer = theirs.partition(",")[0]
-        rows.append([label, f"{cells[ours]} {unit}", f"{peer}: {cells[theirs]} {unit}"])
+        version = re.findall(rf"{peer} v?(\d+\.\d+)", " ".join(record["remarks"]))[0]
+        rows.append([label, f"{cells[ours]} {unit}", f"{peer} {version}: {cells[theirs]} {unit}"])
     return table(HEADLINE_COLUMNS, rows)
 
 
