@@ -8,12 +8,18 @@ import unittest
 from stores import Cluster, until
 
 # Cells that the inference leaves as text, and their maximum after the import's advice.
-FORMS = {("+1.5", "-2.5", "+10.25"): "10.25", ("9", "k.A.", "100", "n'existe pas", "20"): "100",
-         ("9", *["offen"] * 1500, "100"): "100", ("9", "100", "entfällt"): "100", ("007", "10", "9"): "10",
-         ("2024-03-01 23:30:00 -0500", "2024-03-02 01:00:00 +0100"): "2024-03-02 04:30:00+00",
-         ("2024-03-01 23:30:00 Europe/Oslo", "2024-03-01 23:00:00 UTC"): "2024-03-01 23:00:00+00",
-         ("25.12.2023", "TBD", "03.01.2024"): "2024-01-03", ("1.234,5", "99"): "1234.5",
-         ("9:30", "10:15"): "10:15:00"}
+FORMS = {
+    ("+1.5", "-2.5", "+10.25"): "10.25",
+    ("9", "k.A.", "100", "n'existe pas", "20"): "100",
+    ("9", *["offen"] * 1500, "100"): "100",
+    ("9", "100", "entfällt"): "100",
+    ("007", "10", "9"): "10",
+    ("2024-03-01 23:30:00 -0500", "2024-03-02 01:00:00 +0100"): "2024-03-02 04:30:00+00",
+    ("2024-03-01 23:30:00 Europe/Oslo", "2024-03-01 23:00:00 UTC"): "2024-03-01 23:00:00+00",
+    ("25.12.2023", "TBD", "03.01.2024"): "2024-01-03",
+    ("1.234,5", "99"): "1234.5",
+    ("9:30", "10:15"): "10:15:00",
+}
 FIGURES = ["$1,200", "12 kg", "<5", "(3.50)", "45%", "EUR 7", "Mar 2024", "2024-Q1", "3 März 2024",
            "Tue, 05 Mar 2024 10:00:00 GMT"]
 TEXTS = ["Film 12", "A1", "SKU-001", "221 Baker Street", "1.2.10", "192.168.100.200", "01234"]
@@ -44,8 +50,9 @@ class Meaning(unittest.TestCase):
     def test_the_advice_gives_csv_and_json_strings_their_type(self):
         for number, (cells, largest) in enumerate(FORMS.items()):
             for name, text in {
-                    "f.csv": "id;v\n" + "".join(f"1;{cell}\n" for cell in cells),
-                    "f.jsonl": "".join(json.dumps({"a": [1, "}"], "v": cell}) + "\n" for cell in cells)}.items():
+                "f.csv": "id;v\n" + "".join(f"1;{cell}\n" for cell in cells),
+                "f.jsonl": "".join(json.dumps({"a": [1, "}"], "v": cell}) + "\n" for cell in cells),
+            }.items():
                 with self.subTest(cells=cells[:3], file=name):
                     table = f"{name[2:]}{number}"
                     advice = re.findall(r"warning: .*?: import with (.*?)(?: if | or |$)",
@@ -61,12 +68,15 @@ class Meaning(unittest.TestCase):
         self.assertEqual(re.findall(r'warning: column "(\w+)"', told), names[:len(FIGURES)])
         for some in (names[:5], names[5:]):
             told = self.kvctl("sql", f"SELECT 1 FROM figures ORDER BY {', '.join(some)}").stderr
-            self.assertEqual(re.findall(r'column "(\w+)"', told), [one for one in some if one in names[:len(FIGURES)]])
+            self.assertEqual(
+                re.findall(r'column "(\w+)"', told),
+                [one for one in some if one in names[: len(FIGURES)]],
+            )
 
     def test_readers_are_warned_until_the_type_recovers(self):
         self.load("sales", {"jan.csv": "id,v\n1,9\n2,100\n"})
         self.kvctl("sql", "CREATE MATERIALIZED VIEW best AS SELECT max(v), count(*) FROM sales")
-        self.assertIn("warning: column \"v\" changes", self.load("sales", {"feb.csv": "id,v\n3,?\n"}))
+        self.assertIn('warning: column "v" changes', self.load("sales", {"feb.csv": "id,v\n3,?\n"}))
         until(lambda: self.query("SELECT * FROM best") == (["?,3"], True))
         for sql, warns in {"SELECT id FROM sales WHERE v > '5'": True,
                            "SELECT greatest(v, '1') FROM sales": True,
@@ -77,7 +87,9 @@ class Meaning(unittest.TestCase):
                            "SELECT max(v::text), count(DISTINCT v) FROM sales": False,
                            "SELECT max(nullif(v, '?')::numeric) FROM sales": False}.items():
             self.assertEqual(self.query(sql)[1], warns, sql)
-        self.assertIn("kvctl table infer", self.load("sales", {"feb.csv": "id,v\n3,20\n"}, "--replace"))
+        self.assertIn(
+            "kvctl table infer", self.load("sales", {"feb.csv": "id,v\n3,20\n"}, "--replace")
+        )
         self.kvctl("table", "infer", "sales")
         until(lambda: self.query("SELECT * FROM best") == (["100,3"], False))
 
@@ -88,7 +100,9 @@ class Meaning(unittest.TestCase):
                 ("declared", ["--null=NA", "--type=code=text"], "NA", 'so it keeps "NA"'),
                 ("every", ["--null=NA"], "", "has erased 1 cell")]:
             self.assertIn(note, self.load(table, files, "--header=yes", *flags))
-            self.assertEqual(self.query(f"SELECT code, gdp FROM {table} WHERE gdp > 1")[0], [f"{code},12"])
+            self.assertEqual(
+                self.query(f"SELECT code, gdp FROM {table} WHERE gdp > 1")[0], [f"{code},12"]
+            )
         self.load("one", {"more.csv": "code,gdp\nNA,NA\nNE,1\n"})
         self.assertEqual(self.query("SELECT count(code), sum(gdp) FROM one")[0], ["4,13"])
         self.assertIn("is not COLUMN=TEXT", self.load("slip", files, "--null-in=gpd=NA", code=2))
@@ -98,9 +112,15 @@ class Meaning(unittest.TestCase):
         self.load("keyed", first, "--key=ID", "--encoding=cp1251", "--trim=yes")
         self.load("keyed", {"b.csv": "id,name\n2,Анна \n3,Олег\n".encode("cp1251")})
         self.load("keyed", {"c.csv": "id,name\n3,Юлия\n"})
-        self.assertEqual(self.query("SELECT name FROM keyed ORDER BY id")[0], ["Пётр", "Анна", "Юлия"])
-        self.assertIn("a second time: import with --key", self.load("keyed", first, "--key=name", "--dry-run"))
-        self.assertIn("--replace finds no earlier file", self.load("keyed", first, "--replace", code=5))
+        self.assertEqual(
+            self.query("SELECT name FROM keyed ORDER BY id")[0], ["Пётр", "Анна", "Юлия"]
+        )
+        self.assertIn(
+            "a second time: import with --key", self.load("keyed", first, "--key=name", "--dry-run")
+        )
+        self.assertIn(
+            "--replace finds no earlier file", self.load("keyed", first, "--replace", code=5)
+        )
         documents = {"d.jsonl": '{"id": 1, "v": "-"}\n{"id": 2, "v": 5}\n'}
         self.load("docs", documents, "--key=id", "--null=-")
         self.load("docs", documents)
@@ -116,18 +136,33 @@ class Meaning(unittest.TestCase):
         self.assertIn("--decimal-mark . if it has decimals (in c.csv)", told)
 
     def test_names_may_be_periods_and_in_any_case(self):
-        for header in ("2024-01-31,2024-02-29,2024-03-31", "Jan 2024,Feb 2024,Mar 2024", "2021,2022,2023",
-                       "2024Q1,2024Q2,2024Q3", "31.01.2024,29.02.2024,31.03.2024"):
-            told = self.load("wide", {"w.csv": f"{header}\n1900,2050,1999\n2100,1850,2001\n"}, "--dry-run")
+        for header in (
+            "2024-01-31,2024-02-29,2024-03-31",
+            "Jan 2024,Feb 2024,Mar 2024",
+            "2021,2022,2023",
+            "2024Q1,2024Q2,2024Q3",
+            "31.01.2024,29.02.2024,31.03.2024",
+        ):
+            told = self.load(
+                "wide", {"w.csv": f"{header}\n1900,2050,1999\n2100,1850,2001\n"}, "--dry-run"
+            )
             self.assertRegex(told, f", header: {header}\n(?s:.*)types: .* bigint")
-        self.assertIn("no header", self.load("wide", {"w.csv": "2024-01-31,5\n2024-02-29,7\n"}, "--dry-run"))
+        self.assertIn(
+            "no header", self.load("wide", {"w.csv": "2024-01-31,5\n2024-02-29,7\n"}, "--dry-run")
+        )
         self.assertIn('"Größe" bigint', self.load("books", {"a.csv": "Größe,Übertrag\n1,5\n"}))
-        self.load("books", {"b.csv": "übertrag,größe\n7,2\n"}, "--add-columns", "--type=GRÖßE=numeric")
+        self.load(
+            "books", {"b.csv": "übertrag,größe\n7,2\n"}, "--add-columns", "--type=GRÖßE=numeric"
+        )
         self.assertEqual(self.query("SELECT sum(übertrag), sum(GRÖßE) FROM books")[0], ["12,3"])
 
     def test_the_advice_for_a_mixed_json_field_finds_its_rows(self):
         told = self.load("films", {"f.jsonl": '{"t": "Up"}\n{"t": 1984}\n{"t": "Us"}\n'})
         self.assertIn('--type "t=text"', told)
         for test in ("t LIKE 'U%'", "t = 'Up'", "lower(t) = 'up'"):
-            self.assertIn("x #>> '{}'", self.kvctl("sql", f"SELECT 1 FROM films WHERE {test}", code=2).stderr)
-        self.assertEqual(self.query("SELECT count(*) FROM films WHERE t #>> '{}' LIKE 'U%'")[0], ["2"])
+            self.assertIn(
+                "x #>> '{}'", self.kvctl("sql", f"SELECT 1 FROM films WHERE {test}", code=2).stderr
+            )
+        self.assertEqual(
+            self.query("SELECT count(*) FROM films WHERE t #>> '{}' LIKE 'U%'")[0], ["2"]
+        )

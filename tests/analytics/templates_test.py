@@ -24,8 +24,10 @@ SIGNS = ["=", "!=", "<", "<=", ">", ">="]
 
 
 def draw_rows(chance, columns, count):
-    return [{name: chance.choice(VALUES[name]) for name in columns if not row or chance.random() < 0.8}
-            for row in range(count)]
+    return [
+        {name: chance.choice(VALUES[name]) for name in columns if not row or chance.random() < 0.8}
+        for row in range(count)
+    ]
 
 
 def condition(chance, depth=2):
@@ -58,7 +60,9 @@ class Templates(unittest.TestCase):
             rows, file = draw_rows(chance, columns, 12), cls.cluster.home / name
             if name.endswith(".csv"):
                 lines = [columns, *([row.get(column, "") for column in columns] for row in rows)]
-                file.write_text("".join(f"{n or 'id'},{','.join(line)}\n" for n, line in enumerate(lines)))
+                file.write_text(
+                    "".join(f"{n or 'id'},{','.join(line)}\n" for n, line in enumerate(lines))
+                )
             else:
                 file.write_text("".join(json.dumps({"id": n} | {
                     column: json.loads(text.lower()) if column in "nxb" else text
@@ -72,25 +76,46 @@ class Templates(unittest.TestCase):
         return done
 
     def check(self, template, tables, parameters, sql, cells=lambda line: line.split("\t")):
-        found = self.run_kvctl("job", "run", template, *(f"--input=prefix:{one}/" for one in tables),
-                               *(f"-p{name}={value}" for name, value in parameters.items()))
+        found = self.run_kvctl(
+            "job",
+            "run",
+            template,
+            *(f"--input=prefix:{one}/" for one in tables),
+            *(f"-p{name}={value}" for name, value in parameters.items()),
+        )
         lines = found.stdout.splitlines()[template in ("query", "join-tables"):]
-        _, *expected = csv.reader(self.run_kvctl("sql", "--format=csv", "--verbatim", sql).stdout.splitlines())
+        _, *expected = csv.reader(
+            self.run_kvctl("sql", "--format=csv", "--verbatim", sql).stdout.splitlines()
+        )
         self.assertEqual(*(collections.Counter(tuple(map(as_value, row)) for row in rows)
                            for rows in (map(cells, lines), expected)), (template, parameters))
 
     def test_groups(self):
         chance = self.chance
         for _ in range(CALLS):
-            table, key, where = chance.choice(["grown", "docs"]), chance.choice("nxsd"), condition(chance)
+            table, key, where = (
+                chance.choice(["grown", "docs"]),
+                chance.choice("nxsd"),
+                condition(chance),
+            )
             filters = {"where": where} if chance.random() < 0.8 else {}
             rest = f"FROM {table} {f'WHERE {where}' * bool(filters)} GROUP BY 1"
-            template, parameters, sql = chance.choice([
-                ("group-by", {"key": key}, f"SELECT {key}, count(*) {rest}"),
-                ("group-by", {"key": key, "value": "id"}, f"SELECT {key}, sum(id) {rest}"),
-                ("group-by", {"key": key, "value": "x"}, f"SELECT {key}, sum(x) {rest} HAVING count(x) > 0"),
-                ("query", {"select": f"{key}, count(), sum(x), max(n), count(distinct s)"},
-                 f"SELECT {key}, count(*), sum(x), max(n), count(DISTINCT s) {rest}")])
+            template, parameters, sql = chance.choice(
+                [
+                    ("group-by", {"key": key}, f"SELECT {key}, count(*) {rest}"),
+                    ("group-by", {"key": key, "value": "id"}, f"SELECT {key}, sum(id) {rest}"),
+                    (
+                        "group-by",
+                        {"key": key, "value": "x"},
+                        f"SELECT {key}, sum(x) {rest} HAVING count(x) > 0",
+                    ),
+                    (
+                        "query",
+                        {"select": f"{key}, count(), sum(x), max(n), count(distinct s)"},
+                        f"SELECT {key}, count(*), sum(x), max(n), count(DISTINCT s) {rest}",
+                    ),
+                ]
+            )
             self.check(template, [table], parameters | filters, sql)
 
     def test_joins(self):
@@ -103,7 +128,13 @@ class Templates(unittest.TestCase):
             left, right = chance.sample(["grown", "small", "docs"], 2)
             a, b = chance.choice([*PAIRS, ("t", "d"), *zip("nxsd", "nxsd")])
             kind = chance.choice(["inner", "left"])
-            parameters = {"left": f"{left}/", "right": f"{right}/", "left-on": a, "right-on": b, "kind": kind}
+            parameters = {
+                "left": f"{left}/",
+                "right": f"{right}/",
+                "left-on": a,
+                "right-on": b,
+                "kind": kind,
+            }
             sql = f"SELECT l.id, r.id FROM {left} l {kind} JOIN {right} r ON l.{a} = r.{b}"
             if chance.random() < 0.5:
                 self.check("join", [left, right], parameters | {"separator": "|"}, sql, row_ids)
@@ -112,9 +143,22 @@ class Templates(unittest.TestCase):
                            parameters | {"left-select": "id", "right-select": "id"}, sql)
 
     def test_a_literal_of_another_type_is_refused(self):
-        for where in ("d >= '2024/02/01'", "t = 'Feb 1 2024'", "'2024-13-01' < d", "n > 'ten'", "b = 'maybe'"):
-            done = self.run_kvctl("job", "run", "query", "--input=prefix:grown/", "--select=count()",
-                                  f"--where={where}", code=2)
+        for where in (
+            "d >= '2024/02/01'",
+            "t = 'Feb 1 2024'",
+            "'2024-13-01' < d",
+            "n > 'ten'",
+            "b = 'maybe'",
+        ):
+            done = self.run_kvctl(
+                "job",
+                "run",
+                "query",
+                "--input=prefix:grown/",
+                "--select=count()",
+                f"--where={where}",
+                code=2,
+            )
             self.assertRegex(done.stderr, "not a valid|invalid input")
 
     def test_equal_keys_with_different_decimals_cause_a_warning(self):

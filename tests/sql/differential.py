@@ -104,7 +104,10 @@ def run_seed(kvd, postgres, seed, queries, constants=0, earlier=None):
             if differs := rewrites_differ(run, query, generator.partitions(query), found):
                 outcome, described = DIFFERENT, differs
         if earlier and outcome in (ORDER, REFUSED) and found.error:
-            if judge(query, run_query(earlier, query, zone, **plan), expected)[0] in (ROWS, NO_ROWS):
+            if judge(query, run_query(earlier, query, zone, **plan), expected)[0] in (
+                ROWS,
+                NO_ROWS,
+            ):
                 outcome, described = DIFFERENT, f"{described}; the earlier engine is right"
         yield outcome, f"seed {seed}, query {number}, {zone}, {plan}\n  {query.text}\n  {described}"
 

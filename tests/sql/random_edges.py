@@ -95,8 +95,10 @@ class EdgeGenerator(CompositeGenerator):
         first, second, name = self.direction(), self.direction(), table.columns[0].text
         where = clause("WHERE", [self.condition(table.columns + self.outer)] * self.maybe(0.3))
         limit = f" LIMIT {self.chance.randint(1, 12)}" * self.maybe(0.3)
-        text = (f"SELECT {table.columns[1].text} AS k, {value}::text AS v⟦, {key} AS s, {name} AS n⟧"
-                f" FROM {table.text}{where} ORDER BY {key}{first}, {name}{second}{limit}")
+        text = (
+            f"SELECT {table.columns[1].text} AS k, {value}::text AS v⟦, {key} AS s, {name} AS n⟧"
+            f" FROM {table.text}{where} ORDER BY {key}{first}, {name}{second}{limit}"
+        )
         if self.maybe(0.2):
             text = f"WITH w AS MATERIALIZED ({text}) SELECT * FROM w WHERE EXISTS (SELECT * FROM w)"
         return f"({text}) {alias}", alias, f"{alias}.s{first}, {alias}.n{second}"
@@ -104,7 +106,10 @@ class EdgeGenerator(CompositeGenerator):
     def over_sorted_rows(self, rows_max, top):
         source, alias, order = self.sorted_rows(rows_max)
         k, v, order = Expression(f"{alias}.k", "bigint"), f"{alias}.v", f"⟦ ORDER BY {order}⟧"
-        body, shape = f"FROM {source}" + f" WHERE {v} <> 'a'" * self.maybe(0.2), self.chance.random()
+        body, shape = (
+            f"FROM {source}" + f" WHERE {v} <> 'a'" * self.maybe(0.2),
+            self.chance.random(),
+        )
         if shape < 0.15:
             body = f"FROM (SELECT {k.text}, {v} {body}{order} LIMIT 3) {alias}"
             return self.project([k, Expression(v, "text")], body, 3, top)
@@ -165,15 +170,26 @@ class EdgeGenerator(CompositeGenerator):
             order = f"{one.text}{' DESC' * self.maybe(0.3)}"
             return "mode", f"() WITHIN GROUP (ORDER BY {order})", one.kind, one.mode
         if shape < 0.08 and numbers and close:
-            name = self.chance.choice(["corr", "covar_pop", "covar_samp", *(
-                f"regr_{part}" for part in "avgx avgy count intercept r2 slope sxx sxy syy".split())])
+            name = self.chance.choice(
+                [
+                    "corr",
+                    "covar_pop",
+                    "covar_samp",
+                    *(
+                        f"regr_{part}"
+                        for part in "avgx avgy count intercept r2 slope sxx sxy syy".split()
+                    ),
+                ]
+            )
             kind = "bigint" if name == "regr_count" else "double"
             return name, f"({', '.join(self.chance.choices(numbers, k=2))})", kind, CLOSE
         return super().aggregate_call(scope, close)
 
     def partitions(self, query):
         """Three queries whose rows together are those of `query`; none if no column is exact."""
-        columns = [dataclasses.replace(one, text=f"whole.c{n}") for n, one in enumerate(query.columns)]
+        columns = [
+            dataclasses.replace(one, text=f"whole.c{n}") for n, one in enumerate(query.columns)
+        ]
         scope = [one for one in columns if one.mode == EXACT]
         if not scope:
             return []
