@@ -16,7 +16,8 @@ constexpr char kFiles[] = "@files";
 
 // What can be told of a job without asking a store.
 constexpr char kRecipes[] =
-    "copy count-distinct grep group-by inverted-index join sample sizes sort-by-value word-count";
+    "copy count-distinct grep group-by inverted-index join join-tables query sample sizes "
+    "sort-by-value word-count";
 
 std::vector<CLI::App*> Commands(CLI::App& app) {
   // Those without a group are for programs, not for people.
