@@ -90,8 +90,7 @@ std::vector<Builtin> FieldBuiltins() {
       {"value", "", "the field to emit as the value; if unset, the constant 1"},
       {"missing", "null",
        "for a row that lacks a field; null: group it under the empty key, unless it lacks the "
-       "value; "
-       "skip; error: a bad record"}};
+       "value; skip; error: a bad record"}};
   for (const ParameterInfo& parameter : FieldParameters()) parameters.push_back(parameter);
   for (const ParameterInfo& parameter : SelectionParameters()) parameters.push_back(parameter);
   return {{"fields", "emits one field of each row as the key and another as the value", parameters,
