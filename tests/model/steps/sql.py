@@ -44,6 +44,11 @@ def query_table(world, table):
         # The columns of a job's merged output have no types.
         require_equal(query(world, "SELECT shop::text, sum(qty::bigint * price::bigint)"
                             f' FROM "{table}" GROUP BY 1 ORDER BY 1'), expected, "a query")
+        counted = world.kvctl("job", "run", "group-by", "--input", f"prefix:{table}", "-p",
+                              "key=shop", "-p", "where=qty >= 0").out
+        require_equal(sorted(text.split("\t") for text in counted.splitlines()),
+                      [[shop, str(sum(row.shop == shop for row in rows))] for shop, _ in expected],
+                      "a template")
 
 
 @step("table set-type, table infer", table=IMPORTED, reset=FLAG)

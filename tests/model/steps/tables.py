@@ -32,6 +32,9 @@ def import_table(world, table, layout, ids, columns, replace):
         if replace:
             world.data.delete_prefix(table)
         world.data.rows.update({f"{table}#{columns}={n}": row for n, row in rows.items()})
+        if must and all(row.table == table for row in under(world.data.rows, table[:2]).values()):
+            # The table remembers its key, so the same file adds no rows.
+            world.kvctl("import", "sales.csv", "--prefix", table)
     check_tables_around(world, table)
 
 
