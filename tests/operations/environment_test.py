@@ -1,13 +1,14 @@
 """Programs in their environment: files after a power loss, cgroups, addresses and terminals."""
 import os
 import pty
+import re
 import select
 import socket
 import subprocess
 import termios
 import unittest
 
-from stores import Cluster, until
+from stores import Cluster, run, until
 
 # Runs a command with the files in $0 in place of its cgroups, in a mount namespace of its own.
 FAKE_CGROUPS = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fs" /sys/fs/cgroup; '
@@ -128,6 +129,26 @@ class Environment(unittest.TestCase):
             until(lambda: "serving address" in cluster.log(1))
             with self.subTest(version=version):
                 self.assertGreater(sorted_runs(), unlimited)
+
+    def test_the_capacities_keep_to_the_memory_limit_of_a_cgroup(self):
+        if subprocess.call(["unshare", "--mount", "true"], stderr=subprocess.DEVNULL) != 0:
+            self.skipTest("needs permission to create a mount namespace")
+        cluster = self.enterContext(Cluster(1, "--memory-mb", 256))
+        cluster.ctl("lease", "grant", "--ttl-ms", 600_000)
+
+        def share_of_leases():
+            page = run("curl", "-s", f"http://127.0.0.1:{cluster.port(1) + 1}/metrics")
+            return re.findall(r'^kvd_client_held_limit{.*"leases".*} (\S+)$', page, re.M)
+        expected = until(share_of_leases)
+        (cluster.home / "fs").mkdir()
+        (cluster.home / "fs/memory.max").write_text(f"{256 << 20}\n")
+        (cluster.home / "cgroup").write_text("0::/\n")
+        cluster.stop(1)
+        words = [word for word in map(str, cluster.kvd(1)) if word not in ("--memory-mb", "256")]
+        cluster.processes[1] = cluster.spawn(*FAKE_CGROUPS, cluster.home, *words,
+                                             stderr=subprocess.DEVNULL)
+        cluster.ctl("get", "k", code=1)
+        self.assertEqual(until(share_of_leases), expected)
 
     def test_any_spelling_of_an_ipv6_address_matches_its_certificate(self):
         try:

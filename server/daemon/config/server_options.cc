@@ -17,6 +17,7 @@
 namespace kvd::server {
 namespace {
 
+constexpr uint64_t kMemoryMbMin = 256;
 constexpr uint64_t kLoopsMax = 64;
 // As many cores as the cluster makes a data group for (cores-per-group): a loop without a group
 // would only hand requests on. The rest of the cores is for syncs, disk reads and compactions.
@@ -119,7 +120,7 @@ std::string Validate(const ServerOptions& o) {
       CheckNumber("--heartbeat-ms", o.heartbeat_ms, 10, 10'000),
       CheckElectionTimeout(o),
       CheckNumber("--retention-s", o.retention_s, 1, uint64_t{365} * 24 * 3600),
-      o.memory_mb == 0 ? "" : CheckNumber("--memory-mb", o.memory_mb, 256, 1 << 20),
+      o.memory_mb == 0 ? "" : CheckNumber("--memory-mb", o.memory_mb, kMemoryMbMin, 1 << 20),
       CheckNumber("--block-cache-mb", o.block_cache_mb, 1, 1 << 20),
       CheckNumber("--row-cache-mb", o.row_cache_mb, 0, 1 << 20),
       CheckNumber("--write-buffer-mb", o.write_buffer_mb, 1, 1 << 14),
@@ -193,8 +194,10 @@ uint32_t CoresOf(const ServerOptions& options) {
 }
 
 size_t MemoryShare(const ServerOptions& options, size_t usual, uint64_t divisor) {
-  return options.memory_mb == 0 ? usual
-                                : std::min<size_t>(usual, (options.memory_mb << 20) / divisor);
+  const uint64_t limit =
+      options.memory_mb != 0 ? options.memory_mb << 20 : OwnLimits().memory_bytes;
+  // A smaller share would not hold the largest request.
+  return std::min<size_t>(usual, std::max(limit, kMemoryMbMin << 20) / divisor);
 }
 
 size_t LoopsOf(const ServerOptions& options) {

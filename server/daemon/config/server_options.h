@@ -96,7 +96,7 @@ bool RequiresTls(const ServerOptions& options);
 bool IsExposed(const ServerOptions& options);
 // Cores that the store may use; at least 1.
 uint32_t CoresOf(const ServerOptions& options);
-// `usual` bytes, but at most this fraction of --memory-mb.
+// `usual` bytes, but at most this fraction of --memory-mb, or else of the cgroup's limit.
 size_t MemoryShare(const ServerOptions& options, size_t usual, uint64_t divisor);
 // The same for a number of objects of this size.
 inline size_t CountInMemoryShare(const ServerOptions& options, size_t usual, size_t bytes_each,
