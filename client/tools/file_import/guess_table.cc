@@ -110,11 +110,11 @@ int HeaderEvidence(std::span<const SampledRow> rows) {
     }
     const bool counts_years =
         rows.size() > 1 && IsAmongYears(first, column) && !IsAmongYears(rows[1].cells, column);
-    if (counts_years || (is_time && filled > 2 * times && 2 * figures > filled)) {
-      ++evidence;
-    } else if ((IsYear(cell) && filled > 2 * years) || (is_time && filled > 2 * times)) {
-      continue;
-    } else if (IsFigure(cell) || equal > 0 || (alike > 1 && alike == filled)) {
+    const bool is_other_time = is_time && filled > 2 * times;
+    const bool names_period = counts_years || (is_other_time && 2 * figures > filled);
+    if (names_period) ++evidence;
+    if (names_period || is_other_time || (IsYear(cell) && filled > 2 * years)) continue;
+    if (IsFigure(cell) || equal > 0 || (alike > 1 && alike == filled)) {
       --evidence;
     } else if (!cell.empty() && 2 * figures > filled) {
       ++evidence;

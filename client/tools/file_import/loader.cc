@@ -128,7 +128,8 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
   if (!*keyed) return own;
   return absl::FailedPreconditionError(absl::StrCat(
       "--replace finds no earlier file of this name, but keys such as ", Printable(**keyed),
-      ", which --key may have created: delete the prefix first, or omit --replace to keep them"));
+      ", which --key may have created: give that --key, which kvctl table show prints, or delete "
+      "the prefix first; or omit --replace to keep them"));
 }
 
 absl::Status Loader::Align(const NamedPath& source, Shape* shape) {

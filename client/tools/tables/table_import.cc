@@ -124,6 +124,11 @@ absl::Status TableImport::BeginTable(const TableLayout& layout,
     if (!stored.ok()) return stored.status();
     rules_ = InheritRules(*stored, rules_.all);
     if (absl::Status fits = CheckDelimiter(rules_, layout); !fits.ok()) return fits;
+  } else if (table != nullptr && table->first == prefix_ && layout.format != "text") {
+    // Options of a later version cannot be named.
+    const auto stored = DecodeRules(table->second.rules);
+    const ImportRules lost = InheritRules(stored.value_or(CellRules()), rules_.all);
+    rules_.forgotten = DescribeRules(EncodeRules(lost.inherited));
   }
   stored_rules_ = joins ? table->second.rules : EncodeRules(rules_.all);
   bool marks = !joins || replaced || (table->first == prefix_ && !table->second.pending.empty());

@@ -39,7 +39,9 @@ CellConversion::CellConversion(CellRules rules, const std::vector<std::string>& 
     column.is_declared_text = type->declared && type->type == "text";
     column.addresses = false;
     if (type->type == "text" && !type->declared)
-      column.obstacle = "the table stores it as text; drop the table, and import its files again";
+      column.obstacle =
+          "the table stores it as text; delete the rows that cause this and run kvctl table infer, "
+          "or drop the table; then import again";
   }
 }
 
@@ -113,9 +115,11 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   std::optional<std::string> standard;
   if (column->reading != Reading::kNumbers) standard = StandardTime(*cell);
   if (!standard && column->reading != Reading::kTimes && rules_.decimal_mark) {
-    standard = StandardNumber(*cell, *rules_.decimal_mark);
+    // Without a declaration, a plus sign may begin a telephone number.
+    const std::string number = cell->substr(column->declared && cell->starts_with('+') ? 1 : 0);
+    standard = StandardNumber(number, *rules_.decimal_mark);
     reading = Reading::kNumbers;
-    if (standard && !mark_confirmed_) ExamineMark(*cell);
+    if (standard && !mark_confirmed_) ExamineMark(number);
   }
   if (standard) {
     if (*standard == *cell) return false;
@@ -127,8 +131,10 @@ bool CellConversion::ConvertCell(Column* column, std::string* cell, std::string*
   }
   const CellKind kind = ClassifyCell(*cell);
   const bool numbers = column->reading == Reading::kNumbers;
-  const bool iso = kind >= CellKind::kDate && kind <= CellKind::kTimestampTz;
-  // A declared type accepts further numbers, such as 007, and checks them itself.
+  // A declared type accepts further times and numbers, such as 007, and checks them itself.
+  const CellKind day = column->declared ? ClassifyCell(cell->substr(0, 10)) : kind;
+  const bool iso =
+      day == CellKind::kDate || (kind >= CellKind::kDate && kind <= CellKind::kTimestampTz);
   const bool unmarked =
       kind == CellKind::kNonFinite || (column->declared && cell->find_first_of(".,") == cell->npos);
   if (numbers ? unmarked : iso || (column->reading == Reading::kOpen && unmarked)) return false;

@@ -139,6 +139,10 @@ std::vector<std::string> ImportRules::Notes() const {
     notes.push_back("using the options of the table's first import: " +
                     DescribeRules(EncodeRules(inherited)));
   }
+  if (!forgotten.empty()) {
+    notes.push_back("warning: the file has other columns than the table, so the table's options " +
+                    forgotten + " no longer apply: pass those that the file needs");
+  }
   if (!dropped_nulls.empty()) {
     notes.push_back(absl::StrCat("warning: this import's --null replaces the table's markers: add ",
                                  DescribeRules(EncodeRules({.nulls = dropped_nulls})),

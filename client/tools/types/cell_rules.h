@@ -51,6 +51,7 @@ struct ImportRules {
   CellRules all;
   CellRules inherited;
   std::vector<std::string> dropped_nulls;  // the table's markers that the import's own replace
+  std::string forgotten = {};  // as flags: the table's options, if its columns are replaced
 
   // FAILED_PRECONDITION if a file with this delimiter may not use the inherited options.
   absl::Status CheckDelimiter(char delimiter) const;

@@ -45,10 +45,10 @@ bool NamesTime(std::string_view name) {
 const std::vector<TimeFormat>& CommonTimeFormats() {
   static const auto& formats = *new std::vector<TimeFormat>([] {
     std::vector<TimeFormat> all;
-    for (const char* date :
-         {"%d.%m.%Y", "%d/%m/%Y", "%m/%d/%Y", "%d-%m-%Y", "%m-%d-%Y", "%Y/%m/%d", "%Y.%m.%d",
-          "%Y-%m-%d", "%d.%m.%y", "%d/%m/%y", "%m/%d/%y", "%b %d %Y", "%b %d, %Y", "%d %b %Y",
-          "%d-%b-%Y", "%d-%b-%y", "%a, %d %b %Y", "%a, %b %d, %Y"}) {
+    for (const char* date : {"%d.%m.%Y", "%d/%m/%Y", "%m/%d/%Y", "%d-%m-%Y",     "%m-%d-%Y",
+                             "%Y/%m/%d", "%Y.%m.%d", "%Y-%m-%d", "%d.%m.%y",     "%d/%m/%y",
+                             "%m/%d/%y", "%y/%m/%d", "%d%b%Y",   "%b %d %Y",     "%b %d, %Y",
+                             "%d %b %Y", "%d-%b-%Y", "%d-%b-%y", "%a, %d %b %Y", "%a, %b %d, %Y"}) {
       for (const char* time :
            {"", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p", " %H:%M:%S %z"})
         all.push_back(TimeFormat::Parse(absl::StrCat(date, time)).value());
@@ -108,8 +108,10 @@ void ColumnDoubts::AddText(std::string_view cell, const RowPlace& place) {
   }
   figures_.Add(cell, place);
   has_leading_zero_ |= cell[0] == '0';
-  if (StandardNumber(cell, ',')) commas_.Add(cell, place);
-  if (StandardNumber(cell, '.')) points_.Add(cell, place);
+  const std::string_view number = cell.substr(cell[0] == '+' ? 1 : 0);
+  needs_declaration_ |= number != cell;
+  if (StandardNumber(number, ',')) commas_.Add(cell, place);
+  if (StandardNumber(number, '.')) points_.Add(cell, place);
   if (figure == sql::Figure::kTime) {
     ++time_figures_;
     AddTime(cell, place);
@@ -165,7 +167,9 @@ std::string ColumnDoubts::TimeWarning() const {
   }
   for (size_t i = 1; i < casts_.size() && options.empty(); ++i) {
     if (casts_[i] == figures_.count)
-      options.push_back(TypeOption(sql::TypeName(kDeclarable[i]).data()));
+      options.push_back(
+          TypeOption(sql::TypeName(kDeclarable[i]).data()) +
+          (kDeclarable[i] == sql::Type::kInterval ? " if 1:30 means 90 minutes" : ""));
   }
   if (!options.empty())
     return absl::StrCat("has dates such as ", example, ": import with ",
@@ -189,7 +193,8 @@ std::string ColumnDoubts::FigureWarning(bool commas_likely) const {
     const bool comma = commas_.count > points_.count, point = points_.count > commas_.count;
     const char* marks = comma ? "," : point ? "." : commas_likely ? ", or ." : ". or ,";
     return absl::StrCat("has numbers such as ", (comma ? commas_ : points_).first, ": import with ",
-                        is_json_ ? TypeOption("numeric") + " " : "", "--decimal-mark ", marks);
+                        needs_declaration_ ? TypeOption("numeric") + " " : "", "--decimal-mark ",
+                        marks);
   }
   return absl::StrCat(
       "has amounts such as ", figures_.first,

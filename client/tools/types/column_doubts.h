@@ -96,7 +96,8 @@ class ColumnDoubts {
   Known known_;
   std::array<uint64_t, kCellKinds> kinds_ = {};
   bool is_json_;
-  uint64_t texts_ = 0;  // without the repetitions of the first two words
+  bool needs_declaration_ = is_json_;  // for --decimal-mark to yield numbers
+  uint64_t texts_ = 0;                 // without the repetitions of the first two words
   // A text cell is a figure if it looks like a number or a time, and else a word.
   std::map<std::string, Finding, std::less<>> words_;  // the first few different ones
   Finding other_words_;
