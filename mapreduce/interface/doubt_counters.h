@@ -17,9 +17,11 @@ inline constexpr std::string_view kUntypedValues = "kvd.untyped ";
 // alike.
 inline constexpr std::string_view kFigures = "kvd.figures ";
 inline constexpr std::string_view kPlainTexts = "kvd.phrases ";
+// The same for a template's condition. A map function cannot set counters of the prefix "kvd.".
+inline constexpr std::string_view kComparedFigures = "sql.figures ";
+inline constexpr std::string_view kComparedPlainTexts = "sql.phrases ";
 // The subject is the position of a template's key of type numeric, a space, and a number of
-// decimals that a task has seen there; or kPaddedScale, if the task has seen a trailing zero. A map
-// function cannot set counters of the prefix "kvd.".
+// decimals that a task has seen there; or kPaddedScale, if the task has seen a trailing zero.
 inline constexpr std::string_view kKeyScales = "sql.scale ";
 inline constexpr std::string_view kPaddedScale = "padded";
 // The subject is a JSON field that * has omitted: the records that have it. The data determines
@@ -38,9 +40,11 @@ template <class Counters>
 std::vector<std::string> ColumnsOfFigures(const Counters& counters) {
   std::vector<std::string> columns;
   for (const auto& [name, figures] : counters) {
-    if (!name.starts_with(kFigures)) continue;
+    const bool is_template = name.starts_with(kComparedFigures);
+    if (!name.starts_with(kFigures) && !is_template) continue;
     const std::string column = name.substr(kFigures.size());
-    const auto texts = counters.find(DoubtCounter(kPlainTexts, column));
+    const auto texts =
+        counters.find(DoubtCounter(is_template ? kComparedPlainTexts : kPlainTexts, column));
     if (figures > (texts == counters.end() ? 0 : texts->second)) columns.push_back(column);
   }
   return columns;

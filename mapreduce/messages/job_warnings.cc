@@ -39,7 +39,8 @@ void AddTextWarnings(const Counters& counters, std::vector<std::string>* warning
     warnings->push_back(absl::StrCat(
         "column ", Readable(column),
         " is text, in which 9 follows 100, although most of its values look like numbers or times; "
-        "kvctl table infer names the values that prevent a type, and a cast to text in the query "
+        "kvctl import --dry-run of its files under a new prefix names the option that gives it a "
+        "type; x::text in SQL, or text(x) in a template, "
         "confirms this order"));
   }
   std::map<std::string, int> scales;

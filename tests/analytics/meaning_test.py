@@ -18,9 +18,10 @@ FORMS = {
     ("2024-03-01 23:30:00 Europe/Oslo", "2024-03-01 23:00:00 UTC"): "2024-03-01 23:00:00+00",
     ("25.12.2023", "TBD", "03.01.2024"): "2024-01-03",
     ("1.234,5", "99"): "1234.5",
+    ("+1,5", "-2,25"): "1.5",
     ("9:30", "10:15"): "10:15:00",
 }
-FIGURES = ["$1,200", "12 kg", "<5", "(3.50)", "45%", "EUR 7", "Mar 2024", "2024-Q1", "3 März 2024",
+FIGURES = ["$1,200", "12 kg", "<5", "(3.50)", "45%", "EUR 7", "Mar 2024", "05JAN2024", "3 März 2024",
            "Tue, 05 Mar 2024 10:00:00 GMT"]
 TEXTS = ["Film 12", "A1", "SKU-001", "221 Baker Street", "1.2.10", "192.168.100.200", "01234"]
 
@@ -92,6 +93,26 @@ class Meaning(unittest.TestCase):
         )
         self.kvctl("table", "infer", "sales")
         until(lambda: self.query("SELECT * FROM best") == (["100,3"], False))
+
+    def test_templates_warn_as_sql_does_and_periods_need_no_warning(self):
+        self.load("marked", {"m.csv": "month,v\n2024-09,9\n2024-10,100\n2024-11,N/A\n"})
+        for where, warns in {"v > '50'": True, "text(v) > '50'": False, "v = '9'": False}.items():
+            done = self.kvctl("job", "run", "group-by", "--input=prefix:marked/", "-pkey=month",
+                              f"--where={where}")
+            self.assertEqual('column "v" is text' in done.stderr, warns, done.stderr)
+        self.assertEqual(self.query("SELECT max(month) FROM marked"), (["2024-11"], False))
+
+    def test_an_option_leaves_the_forms_of_a_declared_type_valid(self):
+        files = {"t.csv": "p;t;d\n+1,5;2024-03-10 08:00:00 UTC;13/01/2024\n"}
+        self.load("forms", files, "--header=yes", "--type=p=numeric", "--type=t=timestamptz",
+                  "--decimal-mark=,", "--date-format=%d/%m/%Y")
+        self.assertEqual(self.query("SELECT * FROM forms")[0],
+                         ["1.5,2024-03-10 08:00:00+00,2024-01-13"])
+
+    def test_a_file_with_other_columns_names_the_options_that_it_loses(self):
+        self.load("lost", {"a.csv": "id,t\n1,-999\n"}, "--null=-999")
+        told = self.load("lost", {"a.csv": "id,t,u\n1,-999,2\n"}, "--replace")
+        self.assertIn('options --null "-999" no longer apply', told)
 
     def test_a_null_marker_applies_where_it_is_meant(self):
         files = {"gdp.csv": "code,gdp\nNA,12\nNP,NA\n"}

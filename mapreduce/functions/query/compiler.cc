@@ -188,6 +188,11 @@ std::optional<Operand> Compiler::CompareByTypes(const Syntax& call, const Operan
   const sql::Type type = own == 0 ? left.stored : right.stored;
   const Syntax& other = sides[1 - own];
   const bool has_literal = other.kind == Syntax::Kind::kText;
+  if (IsTime(type) && other.kind == Syntax::Kind::kNumber) {
+    return Wrong(absl::StrCat(other.text, " is a number, and the column ",
+                              Readable(sides[own].text),
+                              " has dates: write a date as '2030-01-31'"));
+  }
   // Dates are equal only if their texts are.
   if (IsTime(left.stored) && IsTime(right.stored) &&
       (HasOrder(call.text) || left.stored != sql::Type::kDate ||
@@ -231,6 +236,11 @@ Operand Compiler::Compare(const Syntax& call) {
   if (auto typed = CompareByTypes(call, left, right)) return *std::move(typed);
   if (auto dated = CompareColumnWithDate(call, left, right)) return *std::move(dated);
   if (numbers) return Comparison(call.text, AsNumeric(sides[0], left), AsNumeric(sides[1], right));
+  for (size_t side = 0; side < 2 && HasOrder(call.text) && !calls("text"); ++side) {
+    const Operand& column = side == 0 ? left : right;
+    if (sides[side].kind == Syntax::Kind::kColumn && column.stored == sql::Type::kUnknown)
+      ordered_texts_.push_back(column.value->number);
+  }
   return Comparison(call.text, left.Text(), right.Text());
 }
 

@@ -52,6 +52,9 @@ class Compiler {
   // For each key so far: its index in columns() if its type is numeric, in which equal values can
   // have different texts.
   const std::vector<std::optional<size_t>>& decimal_keys() const { return decimal_keys_; }
+  // The indexes in columns() of those that a comparison orders as text, although the user has not
+  // written text(X).
+  const std::vector<size_t>& ordered_texts() const { return ordered_texts_; }
 
  private:
   // In these two, `of` is the translation of `syntax`.
@@ -77,6 +80,7 @@ class Compiler {
   const bool reads_dates_ = true;
   std::vector<std::string> columns_;
   std::vector<std::optional<size_t>> decimal_keys_;
+  std::vector<size_t> ordered_texts_;
   absl::Status status_;
 };
 

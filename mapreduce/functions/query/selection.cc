@@ -63,6 +63,12 @@ void CheckLoneNumbers(ParameterReader* p, const std::string& parameter, const st
   }
 }
 
+std::string CounterName(std::string_view prefix, std::string_view column) {
+  std::string counter = DoubtCounter(prefix, column);
+  while (!IsUtf8(counter)) counter.pop_back();
+  return counter;
+}
+
 }  // namespace
 
 std::vector<ParameterInfo> SelectionParameters() {
@@ -113,10 +119,10 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
     CheckLoneNumbers(p, side + "on", side, compiler.columns());
   if (where_ != nullptr || projected_.size() != expressions_.size()) projected_.clear();
   for (const WantedField& field : wanted) {
-    std::string counter = ("nulls in " + side + WithoutPositionMark(field.name)).substr(0, 64);
-    while (!IsUtf8(counter)) counter.pop_back();
-    columns_.push_back({counter});
+    const std::string name = WithoutPositionMark(field.name);
+    columns_.push_back({CounterName("nulls in ", side + name), name});
   }
+  for (size_t column : compiler.ordered_texts()) columns_[column].sample.emplace();
   for (size_t key = 0; key < compiler.decimal_keys().size(); ++key) {
     if (const std::optional<size_t> column = compiler.decimal_keys()[key])
       columns_[*column].key = key;
@@ -176,6 +182,7 @@ absl::StatusOr<bool> Selection::ReadRow() {
     if (std::count(null_texts_.begin(), null_texts_.end(), field) > 0) field = {};
     Column& column = columns_[i];
     column.nulls += field.empty();
+    if (column.sample) column.sample->Add(field);
     if (!column.key || field.empty()) continue;
     const size_t scale = field.size() - 1 - std::min(field.find('.'), field.size() - 1);
     column.scales |= uint64_t{1} << std::min<size_t>(scale, 63);
@@ -269,7 +276,13 @@ void Selection::Recount(std::span<const Record> records, size_t rows) {
 
 void Selection::CountFields(Emitter* out) {
   reader_->CountFields(out);
-  for (const Column& column : columns_) {
+  for (Column& column : columns_) {
+    const auto [figures, words] =
+        column.sample ? column.sample->Take() : sql::FigureSample::Counts();
+    for (const auto& [prefix, count] :
+         {std::pair(kComparedFigures, figures), std::pair(kComparedPlainTexts, words)}) {
+      if (count > 0) out->Count(CounterName(prefix, column.name), count);
+    }
     if (!column.key) continue;
     const std::string key = absl::StrCat(ToAbsl(kKeyScales), *column.key + 1, " ");
     if (column.padded) out->Count(key + std::string(kPaddedScale), 1);

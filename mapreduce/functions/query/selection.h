@@ -11,6 +11,7 @@
 #include "mapreduce/functions/parsing/field_reader.h"
 #include "mapreduce/functions/query/compiler.h"
 #include "mapreduce/sql/expression/evaluator.h"
+#include "mapreduce/sql/values/figures.h"
 
 namespace kvd::mapreduce {
 
@@ -45,13 +46,15 @@ class Selection {
  private:
   struct Column {
     std::string counter;
+    std::string name;
     int64_t nulls = 0;
     int64_t saved_nulls = 0;         // when ForRows began
     std::optional<size_t> key = {};  // its position among Compiler::decimal_keys()
     uint64_t scales = 0;             // of a key: a bit for each number of decimals that it has had
     bool padded = false;             // of a key: a fraction has ended with a zero
-    std::vector<sql::Value> cells;   // of the batch
-    std::vector<sql::Value> selected;  // of the rows in `selected_`
+    std::optional<sql::FigureSample> sample = {};  // if it is ordered as text
+    std::vector<sql::Value> cells;                 // of the batch
+    std::vector<sql::Value> selected;              // of the rows in `selected_`
   };
 
   // Reads the next row of the open record into `fields_`, and counts its nulls.

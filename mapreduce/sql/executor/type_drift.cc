@@ -51,20 +51,11 @@ void TypeDrift::OnOtherField(std::string_view name) {
 }
 
 void TypeDrift::CheckOrdered(const ScanColumn& column, std::string_view text) {
-  constexpr size_t kSampledValuesMax = 2'000;
-  Sample& sample = samples_[static_cast<size_t>(&column - source_.columns.data())];
-  // A marker for missing values counts once, however often it occurs.
-  if (sample.values == kSampledValuesMax || text.empty() || text == sample.first_word) return;
-  ++sample.values;
-  sample.codes.Add(text);
-  if (sample.codes.holds()) return void(++sample.uncounted);
-  if (sample.uncounted > 0)
-    doubts_[mapreduce::DoubtCounter(mapreduce::kFigures, column.name)] +=
-        std::exchange(sample.uncounted, 0);
-  const bool is_figure = FigureOf(text) != Figure::kNone;
-  if (!is_figure && sample.first_word.empty()) sample.first_word = text;
-  ++doubts_[mapreduce::DoubtCounter(is_figure ? mapreduce::kFigures : mapreduce::kPlainTexts,
-                                    column.name)];
+  FigureSample& sample = samples_[static_cast<size_t>(&column - source_.columns.data())];
+  sample.Add(text);
+  const auto [figures, words] = sample.Take();
+  if (figures > 0) doubts_[mapreduce::DoubtCounter(mapreduce::kFigures, column.name)] += figures;
+  if (words > 0) doubts_[mapreduce::DoubtCounter(mapreduce::kPlainTexts, column.name)] += words;
 }
 
 void TypeDrift::Check(const ScanColumn& column, std::string_view text, bool is_text) {

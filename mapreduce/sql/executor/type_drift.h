@@ -29,21 +29,13 @@ class TypeDrift final : public JsonFieldObserver {
   void OnOtherField(std::string_view name) override;
 
  private:
-  // The values that a task has examined of one ordered column.
-  struct Sample {
-    size_t values = 0;
-    std::string first_word;
-    CodeWidth codes;
-    int64_t uncounted = 0;  // the values so far, while they may be codes
-  };
-
   void CheckOrdered(const ScanColumn& column, std::string_view text);
   void Check(const ScanColumn& column, std::string_view text, bool is_text);
   void Count(std::string_view counter, std::string_view subject, size_t counters_max);
 
   const ScanSource& source_;
   std::map<std::string, int64_t>& doubts_;
-  std::vector<Sample> samples_ = std::vector<Sample>(source_.columns.size());
+  std::vector<FigureSample> samples_ = std::vector<FigureSample>(source_.columns.size());
   const ScanPart* part_ = nullptr;
   const std::vector<size_t>* columns_ = nullptr;
 };

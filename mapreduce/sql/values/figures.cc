@@ -30,12 +30,13 @@ std::string TimePattern() {
       R"(|\d\d\.\d\d\.\d\d|)", year, R"((?:[-/]\d\d|[- ]?[QWM]\d\d?|\d{4}T\d{4,6})|)",
       R"((?:\d\d?/|Q\d[-/ ]?))", year, "|", day, gap, month, "(?:", gap, R"(\d{2,4})?|)", month,
       gap, "(?:", day, gap, R"((?:[\d:]{8} (?:<letter>+ )?)?)?\d{1,4}|)", year, gap, month, gap,
-      day);
+      day, R"(|\d\d?/?)", month, "/?", year);
   const std::string clock =
       R"(\d{1,3}:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?(?i:[ap]\.?m\.?))?)"
       R"((?: ?(?:\(?[A-Z]{1,5}\)?|[A-Z]\w+/[\w/]+|[-+]\d\d?:?(?:\d\d)?)){0,3})";
   return absl::StrCat(R"( *(?:(?:(?i:mon|tue|wed|thu|fri|sat|sun)<letter>*,? )?(?:)", date,
-                      R"()(?:(?:T|,? +(?:at )?))", clock, ")?|", clock, ") *");
+                      R"()(?:(?:[T:]|,? +(?:at )?))", clock, R"()?|(?:-?\d+ days?,? \+?)?)", clock,
+                      ") *");
 }
 
 // Unicode's exact classes would make the automaton too large.
@@ -59,6 +60,23 @@ Figure FigureOf(std::string_view text) {
   // Four groups between points are an IP address.
   if (std::ranges::count(text, '.') == 3 && text.find(',') == text.npos) return Figure::kNone;
   return RE2::FullMatch(piece, number) ? Figure::kNumber : Figure::kNone;
+}
+
+void FigureSample::Add(std::string_view text) {
+  constexpr size_t kValuesMax = 2'000;
+  if (values_ == kValuesMax || text.empty() || text == first_word_) return;
+  ++values_;
+  static const auto& sortable = *Compile(R"(\d+|\d{4}[-/ ]?[QWM]?\d\d?|\d\d:\d\d(?::\d\d)?)");
+  if (values_ == 1) width_ = text.size();
+  if (width_ == text.size() && RE2::FullMatch({text.data(), text.size()}, sortable)) {
+    ++sorted_;
+    return;
+  }
+  width_ = 0;
+  counts_.figures += std::exchange(sorted_, 0);
+  const bool is_figure = FigureOf(text) != Figure::kNone;
+  if (!is_figure && first_word_.empty()) first_word_ = text;
+  ++(is_figure ? counts_.figures : counts_.words);
 }
 
 }  // namespace kvd::sql

@@ -1,8 +1,11 @@
 // Recognises texts that a person reads as a number or a time, whether or not a type accepts them.
-// Pure and thread-safe.
+// Pure; an object is used by one thread.
 #pragma once
 
+#include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
 
 namespace kvd::sql {
 
@@ -27,6 +30,27 @@ class CodeWidth {
  private:
   size_t width_ = 0;
   bool holds_ = true;
+};
+
+// Counts the first values of a column that is ordered as text. Codes, periods such as 2024-03 and
+// times of day count only if other values follow, because text orders those of one width correctly.
+class FigureSample {
+ public:
+  struct Counts {
+    int64_t figures = 0;
+    int64_t words = 0;  // the first one may mark missing values, and counts only once
+  };
+
+  void Add(std::string_view text);
+  // The counts since the last call.
+  Counts Take() { return std::exchange(counts_, {}); }
+
+ private:
+  size_t values_ = 0;
+  size_t width_ = 0;    // of all values so far, if text orders them correctly; else 0
+  int64_t sorted_ = 0;  // those values
+  std::string first_word_;
+  Counts counts_;
 };
 
 }  // namespace kvd::sql

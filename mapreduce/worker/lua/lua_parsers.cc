@@ -194,7 +194,9 @@ int EncodeCsv(lua_State* state) {
 void DecodeRow(lua_State* state, const wire::Table& table) {
   bool json = table.format == "json";
   if (!json && table.format != "csv")
-    luaL_error(state, "map_row needs a CSV or JSON table; define map for other records");
+    luaL_error(state,
+               "map_row needs a CSV or JSON table; define map for other records, or describe JSON "
+               "records with kvctl table infer");
   lua_pushcfunction(state, json ? WithScratch<DecodeJson> : WithScratch<DecodeCsv>);
   lua_insert(state, -2);
   lua_pushlstring(state, &table.delimiter, 1);
