@@ -142,7 +142,8 @@ ExpressionPtr Binder::BindSubquery(const Syntax& node, const Place& place) {
 
 Expressions Binder::BindScalar(const Syntax& node, const Place& place) {
   Subquery subquery = BindSubselect(node, place, Use::kScalar);
-  if (!diagnostics_.failed()) place.joins->push_back(std::move(subquery.rows));
+  if (place.joins != nullptr && !diagnostics_.failed())
+    place.joins->push_back(std::move(subquery.rows));
   return subquery.values;
 }
 

@@ -45,6 +45,8 @@ Binder::From Binder::BindName(const Syntax& name) {
   });
   if (found == common_tables_.rend())
     return BindTable(name, PrefixOfName(name, diagnostics_), /*pairs=*/false);
+  // Binding the table changes the list.
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
   const CommonTable table = *found;
   From from = BindCommonTable(table);
   Rename(*table.definition, name["relname"].text, (*table.definition)["aliascolnames"],

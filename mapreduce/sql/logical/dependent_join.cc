@@ -111,8 +111,9 @@ class DomainPusher {
   }
 
   template <class Op>
-  Keyed Into(Op op) {
-    if constexpr (requires { op.input; }) {
+  Keyed Into(const Op& original) {
+    if constexpr (requires { original.input; }) {
+      Op op = original;
       std::vector<uint32_t> keys = PushBelow(&op);
       if constexpr (std::is_same_v<Op, Windowing>)
         std::ranges::copy(catalog_.References(keys), std::back_inserter(op.partition));
