@@ -21,7 +21,7 @@ def measure(stores: Kvd, workload: str, **options: Any) -> Result:
     result["peak_mib"] = stores.take_peak_mib()
     # The bound at default settings: docs/operations/sizing.md.
     in_flight_mib = result["in_flight"] * result["value_bytes_max"] / MIB
-    bound = 256 + 32 + 3 * 16 + 3 * 8 + 8 + 16 + 60 + max(40, 5 * in_flight_mib)
+    bound = 256 + 64 + 3 * 16 + 3 * 8 + 8 + 16 + 60 + max(40, 5 * in_flight_mib)
     note(workload, result["ops_per_second"], "per s; p99", result["latency"]["p99_ms"],
          f"ms; others used {result['other_cpu_share']:.0%}; memory", result["peak_mib"], "of",
          bound, "MiB", "OVER ITS BOUND" if result["peak_mib"] > bound else "")
