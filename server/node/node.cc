@@ -274,8 +274,14 @@ void Node::RouteStandby(const std::string& request, const StoreDone& done) {
   // A standby may be unable to reach the controller's leader.
   if (parsed.has_offer() && !parsed.offer().forwarded()) {
     parsed.mutable_offer()->set_forwarded(true);
+    // The other cluster must distinguish an election here from a wrong address.
+    auto respond = [done](absl::StatusOr<wire::StoreResponse> response) {
+      if (!absl::IsUnavailable(response.status()) && !absl::IsDeadlineExceeded(response.status()))
+        return done(std::move(response));
+      done(BusyError("its controller has no leader that responds", 100));
+    };
     return caller_.ToLeader(shardctrler::kControllerGroup, WrapStandby(parsed),
-                            std::chrono::seconds(2), done);
+                            std::chrono::seconds(2), std::move(respond));
   }
   if (!parsed.has_assign()) return roles_.AskStandby(parsed, done);
   auto find = [this, alive = context_.lifetime,

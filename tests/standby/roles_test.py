@@ -1,5 +1,6 @@
 """The commands of kvctl standby, and the features of a cluster in each role."""
 import re
+import subprocess
 
 import grpc
 
@@ -258,6 +259,19 @@ class Roles(TargetTest):
         other.follow(primary, "--discard")
         self.assertIn("is a standby of this one",
                       primary.refusal(*follow, other.addresses(), "--discard"))
+
+    def test_follow_waits_for_a_primary_without_a_leader(self):
+        primary, standby = self.enterContext(Site(3)), self.enterContext(Site(1))
+        primary.kill(2)
+        primary.kill(3)
+        follow = ["standby", "follow", primary.addresses()]
+        waiting = standby.spawn(*standby.kvctl(), *follow)
+        refusal = standby.spawn(standby.binaries / "kvctl", "--connect", standby.address(),
+                                "--timeout-ms", 4000, *follow, stderr=subprocess.PIPE, text=True)
+        self.assertIn("its controller has no leader", refusal.communicate()[1])
+        primary.start(2)
+        self.assertEqual(waiting.wait(), 0)
+        standby.catch_up(primary)
 
     def test_exchanged_addresses_delete_nothing(self):
         empty, production = self.sites()

@@ -37,8 +37,10 @@ absl::Status CheckFollow(const v1::ChangeStandbyRequest::Follow& request, uint64
                                                  ", and must be above 0 and at most 100"));
 }
 
-// With its own code, the caller would take the error for one of this cluster, and try again.
+// The caller repeats a request that is UNAVAILABLE. That helps while the primary is busy, but would
+// only delay the report of a wrong address.
 absl::Status ProbeError(const absl::Status& cause) {
+  if (absl::IsResourceExhausted(cause)) return absl::UnavailableError(cause.message());
   return absl::FailedPreconditionError(absl::StrCat(
       cause.message(),
       absl::IsUnavailable(cause)
@@ -97,9 +99,10 @@ void FollowPlanner::Probe(Planning planning) {
   Ask(planning, std::move(probe),
       [this, planning](const absl::StatusOr<StandbyOffer>& offer) mutable {
         if (offer.ok()) return OnProbed(std::move(planning), *offer);
+        if (!absl::IsResourceExhausted(planning.error)) planning.error = offer.status();
         if (++planning.address < planning.request.addresses_size())
           return Probe(std::move(planning));
-        planning.done(ProbeError(offer.status()));
+        planning.done(ProbeError(planning.error));
       });
 }
 
@@ -107,9 +110,10 @@ void FollowPlanner::OnProbed(Planning planning, const StandbyOffer& offer) {
   const StandbyRecord& record = context_.record();
   const Request& request = planning.request;
   FollowPlan& plan = planning.plan;
-  if (!offer.delay().empty()) return planning.done(BusyError("the primary " + offer.delay(), 100));
+  if (!offer.delay().empty())
+    return planning.done(absl::UnavailableError("the primary " + offer.delay()));
   if (plan.epoch != record.role().epoch())
-    return planning.done(BusyError("this cluster is changing its role", 100));
+    return planning.done(absl::UnavailableError("this cluster is changing its role"));
   planning.common = offer.common();
   plan.intent.set_common(ReachableTimestamp(record, context_.facts(), offer.common()));
   plan.intent.set_discard(request.discard());

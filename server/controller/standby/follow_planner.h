@@ -34,8 +34,9 @@ class FollowPlanner {
     Request request;
     Done done;
     FollowPlan plan;
-    int address = 0;      // the one of the request that is asked
-    uint64_t common = 0;  // as the primary has told it
+    int address = 0;                        // the one of the request that is asked
+    uint64_t common = 0;                    // as the primary has told it
+    absl::Status error = absl::OkStatus();  // of the first busy address, or else of the last one
   };
 
   // Asks the primary's addresses in turn.
