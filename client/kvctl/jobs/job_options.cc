@@ -1,11 +1,14 @@
 #include "client/kvctl/jobs/job_options.h"
 
+#include <iostream>
 #include <map>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/text/job_spec.h"
 #include "proto/foundation/base/status_message.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -34,8 +37,8 @@ constexpr LimitFlag kLimits[] = {
      [](uint64_t v, v1::JobLimits* limits) { limits->set_attempts(static_cast<uint32_t>(v)); }},
     {"--bad-records", "Records that may be skipped when the code fails on them (default: none)",
      kMany, [](uint64_t v, v1::JobLimits* limits) { limits->set_bad_records(v); }},
-    {"--deadline-s", "Seconds after which the job fails (default: unlimited)", kMany,
-     [](uint64_t v, v1::JobLimits* limits) { limits->set_deadline_ms(v * 1'000); }},
+    {"--deadline-s", "Seconds after which the job fails (default: the setting job-deadline-max-s)",
+     kMany, [](uint64_t v, v1::JobLimits* limits) { limits->set_deadline_ms(v * 1'000); }},
     {"--concurrency", "Maximum concurrent attempts (default: as capacity allows)", kMany,
      [](uint64_t v, v1::JobLimits* limits) { limits->set_concurrency(static_cast<uint32_t>(v)); }},
 };
@@ -209,7 +212,13 @@ v1::JobSpec JobOptions::WithOptions(const Context& context, v1::JobSpec spec) co
   }
   if (allow_empty_) spec.set_allow_empty(true);
   if (standing_) spec.set_standing(true);
-  for (const std::string& text : parameters_) OrFail(ParseParameter(text, &spec));
+  std::set<std::string> named;
+  for (const std::string& text : parameters_) {
+    OrFail(ParseParameter(text, &spec));
+    if (const std::string name = text.substr(0, text.find('=')); !named.insert(name).second)
+      std::cerr << "warning: -p " << Readable(name)
+                << " is repeated, and only its last value counts\n";
+  }
   if (select_) OrFail(ParseParameter("select=" + *select_, &spec));
   if (where_) OrFail(ParseParameter("where=" + *where_, &spec));
   SetCode(&spec);
