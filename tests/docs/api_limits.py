@@ -32,7 +32,7 @@ LIMITS = {
         ("Keys deleted by one step of a range delete",
          "{limits.h:kDeleteRangeKeysMax}; default {limits.h:kDeleteRangeKeysDefault}"),
         ("Keys deleted by `DeleteRange` with `atomic`", "{limits.h:kAtomicDeleteKeysMax}"),
-        ("Rows scanned by one transaction of the C++ client", "{transact.cc:kScannedRowsMax}")],
+        ("Rows scanned by one transaction of an SDK", "{transact.cc:kScannedRowsMax}")],
     "Reads and watches": [
         ("Keys of a multi-get, or gets of a transaction", "{limits.h:kMultiGetKeysMax}"),
         ("Values returned by a multi-get, in total", "{limits.h:kRequestBytesMax}"),

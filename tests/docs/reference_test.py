@@ -53,10 +53,12 @@ class Reference(unittest.TestCase):
         cluster.stop(3)
         cluster.start(3, "--etcd-listen", cluster.address("etcd"))
         cluster.ctl("put", "k", "v")
+        cluster.ctl("queue", "push", "q", "v")
         cluster.ctl("quota", "set", "k", "1GiB")
         cluster.ctl("backup", "create", target)
         self.check("settings", reference_pages.settings(cluster))
         # Some metrics appear only after a leader has collected them.
+        until(lambda: "kvd_queue_" in reference_pages.metrics(cluster))
         with contextlib.suppress(AssertionError):
             until(lambda: reference_pages.metrics(cluster) == generated_part("metrics"), 20)
         self.check("metrics", reference_pages.metrics(cluster))

@@ -62,7 +62,8 @@ void CollectSchedules(const v1::ListSchedulesResponse& list, service::Metrics* m
     metrics->Set("kvd_backup_verified_timestamp_seconds",
                  "End of the target's last deep verification, as Unix time; 0 if there was none",
                  seconds(status.verification().finished()), labels);
-    metrics->Set("kvd_backup_verification_failed", "1 if that verification found a defect",
+    metrics->Set("kvd_backup_verification_failed",
+                 "1 if the last deep verification of a backup target found a defect",
                  status.verification().error().empty() ? 0 : 1, labels);
     metrics->Set("kvd_backup_history_bytes",
                  "Growth of all replicas since the target's last complete backup began",
