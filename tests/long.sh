@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs what takes too long for every change, on what tests/run.sh has built. All steps, or those named; a
-# step that fails is named, and the others run on. About seven hours on two cores.
+# Runs the tests that are too slow for every change, on the build of tests/run.sh. All steps, or those named; a step that
+# fails is named, and the others still run. The numbers below apply with KVD_FULL=1; by default, a step has a quarter of
+# its seeds or minutes. KVD_SEED sets the first seed, which otherwise changes with the committed code of the product.
 #
 #   tests/long.sh [seeds] [worlds] [jobs] [cores] [mutants] [nemesis] [kills] [places] [fuzz] [scale] [manual] [fetch]
 #                 [model] [python] [sql] [backup] [endurance] [released] [release] [container] [debian13] [current]
@@ -11,7 +12,7 @@
 #   seeds     20,000 seeds of the simulated cluster, with the coverage that they must have
 #   worlds    5,000 seeds of clusters that look after themselves
 #   standby   5,000 seeds of two clusters that follow each other
-#   jobs      5,000 seeds of simulated MapReduce jobs, and 100 jobs on real stores that are torn about
+#   jobs      15,000 seeds of simulated MapReduce jobs, and 100 jobs on real stores under faults
 #   cores     100,000 seeds of bare cores
 #   mutants   every planted bug is found
 #   nemesis   50 minutes of faults on real stores, one a minute
@@ -54,20 +55,42 @@ cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
 show_help "${1:-}"
 bin=.build/tests/tests
+seed=${KVD_SEED:-$(source_seed)}
+
+# part N: prints the share of N seeds or minutes that this run uses.
+part() { if [ "${KVD_FULL:-}" = 1 ]; then echo "$1"; else echo $((($1 + 3) / 4)); fi; }
+
+# soak FIRST SEEDS PROGRAM [ARGUMENT ...]: runs two halves of the seeds at the same time. A full run uses one process, because
+# the check that each rare fault has happened needs all seeds.
+soak() {
+  local half=$(($(part "$2") / 2)) status=0 other
+  [ "${KVD_FULL:-}" != 1 ] || { "${@:3}" --first "$1" --seeds "$2"; return; }
+  "${@:3}" --first "$1" --seeds $half &
+  other=$!
+  "${@:3}" --first $(($1 + half)) --seeds $half || status=1
+  wait $other && return $status
+}
 
 step_slow() { run_ctest .build/tests -R "$(slow_tests)"; }
-step_seeds() { $bin/sim/soak --seeds 20000; }
+step_seeds() { soak "$seed" 20000 $bin/sim/soak; }
 step_worlds() {
-  $bin/sim/world_soak --seeds 5000 && $bin/sim/world_soak --bulk --seeds 10000 &&
-    $bin/sim/world_soak --upgrade --seeds 10000 &&
-    KVD_SMALL_BUDGETS=1 $bin/sim/world_soak --backups --seeds 2000
+  soak "$seed" 5000 $bin/sim/world_soak && soak "$seed" 10000 $bin/sim/world_soak --bulk &&
+    soak "$seed" 10000 $bin/sim/world_soak --upgrade &&
+    KVD_SMALL_BUDGETS=1 soak "$seed" 2000 $bin/sim/world_soak --backups
 }
 step_standby() {
-  $bin/sim/standby_soak --seeds 2500 && KVD_SMALL_BUDGETS=1 $bin/sim/standby_soak --first 2501 --seeds 2500
+  local status=0 other
+  $bin/sim/standby_soak --first "$seed" --seeds "$(part 2500)" &
+  other=$!
+  KVD_SMALL_BUDGETS=1 $bin/sim/standby_soak --first $((seed + 2500)) --seeds "$(part 2500)" || status=1
+  wait $other && return $status
 }
 step_jobs() {
-  $bin/mapreduce/coordinator/jobs_soak --seeds 5000 &&
-    $bin/mapreduce/coordinator/jobs_soak --seeds 5000 --first 1000000000 && $bin/cluster/job_chaos --runs 100
+  local kind
+  for kind in 0 1 2; do
+    soak $((kind * 1000000000 + seed)) 5000 $bin/mapreduce/coordinator/jobs_soak || return
+  done
+  $bin/cluster/job_chaos --seed "$seed" --runs "$(part 100)"
 }
 step_python() { KVD_FAULT_ROUNDS=10 tests/python/current_packages.sh; }
 step_go() {
@@ -76,8 +99,8 @@ step_go() {
 }
 step_tuples() { deploy/install-packages.sh node && tests/python/tuple_differential.sh; }
 step_sql() {
-  tests/sql/differential.py --first 100 --seeds 40 &&
-    tests/sql/differential.py --first 200 --seeds 2 --queries 200 --constants 0 --stores 3 &&
+  tests/sql/differential.py --first "$seed" --seeds "$(part 40)" &&
+    tests/sql/differential.py --first $((seed + 40)) --seeds 2 --queries 200 --constants 0 --stores 3 &&
     KVD_TEST_LONG=1 KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/sql:tests/operations:tests/released \
       /usr/bin/python3 -B -m unittest -v sql_tpch_test sql_skew_test sql_mutation_test
 }
@@ -97,11 +120,13 @@ step_minio() {
     { echo "$0: put minio and mc, or micromamba, on the PATH" >&2; return 1; }
   KVD_BIN=$PWD/.build/tests/bin PYTHONPATH=tests/backup:tests/operations:tests/released /usr/bin/python3 -B -m unittest -v minio_test
 }
-step_cores() { $bin/raft/core_chaos --seeds 100000; }
-step_mutants() { tests/mutants/mutants.py; }
-step_nemesis() { $bin/cluster/nemesis --runs 50 --seconds 60; }
-step_kills() { $bin/cluster/kill_loop --loops 1000; }
-step_places() { $bin/cluster/bit_flips --places 750; }
+step_cores() { soak "$seed" 100000 $bin/raft/core_chaos; }
+step_mutants() {
+  if [ "${KVD_FULL:-}" = 1 ]; then tests/mutants/mutants.py; else tests/mutants/mutants.py --quarter $((seed % 4)); fi
+}
+step_nemesis() { $bin/cluster/nemesis --seed "$seed" --runs "$(part 50)" --seconds 60; }
+step_kills() { $bin/cluster/kill_loop --seed "$seed" --loops "$(part 1000)"; }
+step_places() { $bin/cluster/bit_flips --seed "$seed" --places "$(part 750)"; }
 step_scale() { $bin/shardctrler/scale 4000 32000 4000000; }
 step_manual() {
   deploy/install-packages.sh machines &&
@@ -137,12 +162,15 @@ step_mixed() {
   [ ${#missing[@]} = 0 ] || not_run "not built: ${missing[*]}"
 }
 step_arm64() { python3 tests/released/ports.py tests/builds/arm64.sh; }
-step_endurance() { tests/bench/run.py endurance churn; }
-step_model() { tests/model/run.sh --first 100 --minutes 60; }
-step_fuzz() { FUZZ_SECONDS=300 tests/sanitizers.sh fuzz; }
+# The history and the backups of the churn need 20 minutes to reach their final size.
+step_endurance() { tests/bench/run.py endurance churn minutes=$((20 + $(part 40))); }
+step_model() { tests/model/run.sh --first "$seed" --minutes "$(part 60)"; }
+step_fuzz() { FUZZ_SECONDS=$(part 300) tests/sanitizers.sh fuzz; }
 # Requests go one after the other, so the data is kept in memory, where a sync takes no time.
-step_differential() { TMPDIR=/dev/shm tests/etcd/run.sh differential --seeds 10 --requests 100000 --parallel 2; }
-step_robustness() { tests/etcd/run.sh robustness --seeds 10 --rounds 4; }
+step_differential() {
+  TMPDIR=/dev/shm tests/etcd/run.sh differential --first "$seed" --seeds 10 --requests "$(part 100000)" --parallel 2
+}
+step_robustness() { tests/etcd/run.sh robustness --first "$seed" --seeds "$(part 10)" --rounds 4; }
 step_clients() {
   deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check &&
     KVD_TEST_LONG=1 tests/etcd/run.sh python_client

@@ -6,6 +6,7 @@
 # A pattern, such as lint or 'long:*', selects the checks whose names begin with it. --table runs nothing.
 # Results and logs are kept in .build/release-checks, for the contents of the source tree that they ran on. A check that
 # has passed on the same contents is not repeated, so the same command resumes an interrupted run.
+# KVD_FULL=1 runs the steps of long.sh at their full length, and keeps its results apart.
 # The exit code is 0 if all checks have passed, 1 if one has failed, and 77 otherwise.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -74,6 +75,7 @@ print_table() {
 mkdir -p .build/release-checks
 tree=$(tree_hash) && checks=$(list_checks) || exit 1
 results=.build/release-checks/${tree:0:12}
+[ "${KVD_FULL:-}" != 1 ] || results+=-full
 mkdir -p "$results"
 [ "${1:-}" != --table ] || { print_table; exit; }
 [ $# -gt 0 ] || set -- '*'

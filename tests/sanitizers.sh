@@ -55,7 +55,7 @@ step_gcc() {
 }
 
 step_fuzz() {
-  tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-10}"
+  tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-10}" --parallel "$(nproc)"
 }
 
 # The counters are mapped files (%c in the preset), so that stores that are killed count too. The excluded tests link

@@ -1,15 +1,13 @@
 #!/usr/bin/env -S python3 -B
 """Plants known mistakes in the code, one at a time, and shows that the simulators find each.
 
-    tests/mutants/mutants.py [--only NAME ...] [--by SIMULATOR ...] [--seeds N] [--core-seeds N]
+    tests/mutants/mutants.py [--only NAME ...] [--by SIMULATOR ...] [--quarter N] [--seeds N] [--core-seeds N]
     tests/mutants/mutants.py --check
 
-Each mutant is a small replacement that has cost some real system data. The tree is copied and run as it is
-over the same seeds, which must be clean: else nothing that follows means anything. Then each mutant is built, and
-the tests of a group's state, of outputs, slow disks, leases and transactions, random runs of bare cores, the scenarios by name, and the simulated
-clusters, of one group and those that look after themselves, and of jobs, run until a seed or a scenario fails,
-which is all that counts as found. A mutant that no seed within the limit finds is a hole in the checkers, and so
-is one whose runs hang, unless it may: the exit code is 1.
+Each mutant is a small replacement that has cost some real system data. It is built in a copy of the tree. The tests of a
+group's state, the scenarios and a few seeds of each simulator then run, followed by more seeds, until one fails. A
+failure counts only if the unchanged tree passes the same test or seed. A mutant that no seed within the limit finds is
+a hole in the checkers, and so is one whose runs hang, unless it may: the exit code is 1.
 
 Mutants of code that the simulators do not reach, or reach rarely, name the CTest test that must detect them.
 
@@ -33,6 +31,8 @@ SCRATCH = ROOT / ".build" / "mutants"
 SEEDS_MAX = 2000
 CORE_SEEDS_MAX = 10000
 RECIPE_SEEDS_MAX = 200
+# The seeds of each simulator grow by rounds, so that a mutant does not wait for all seeds of those that miss it.
+ROUND_DIVISORS = (100, 10, 1)
 # What a run may take, for each second that the control took for as many seeds: no slow machine is a hang.
 SLOWDOWN_MAX = 20
 
@@ -535,8 +535,10 @@ def failing_seed(output):
     return int(found.group(1)) if found else None
 
 
-def simulators(directory, core_seeds, seeds, chosen):
-    """Name, command and number of seeds of each that is chosen."""
+def simulators(directory, core_seeds, seeds, chosen, divisor=1):
+    """Name, command and number of seeds of each that is chosen. A simulator gets its seeds divided by `divisor`."""
+    recipe_seeds = min(seeds, RECIPE_SEEDS_MAX)
+    core_seeds, seeds = max(core_seeds // divisor, 1), max(seeds // divisor, 1)
     found = [("transfers", [directory / "tests/raft/raft_tests", "transfer_test.cc", "--gtest_brief=1"], 1),
              ("failover", [directory / "tests/raft/raft_tests", "failover_test.cc", "--gtest_brief=1"], 1),
              ("read-leases", [directory / "tests/raft/raft_tests", "read_lease_test.cc", "--gtest_brief=1"], 1),
@@ -557,39 +559,55 @@ def simulators(directory, core_seeds, seeds, chosen):
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("standby", ["env", "KVD_SMALL_BUDGETS=1", directory / "tests/sim/standby_soak", "--stop", "--seeds", str(seeds)],
               seeds)]
-    ctest = ["env", f"KVD_RECIPE_SEEDS={min(seeds, RECIPE_SEEDS_MAX)}", "ctest", "--test-dir", directory]
+    ctest = ["env", f"KVD_RECIPE_SEEDS={recipe_seeds}", "ctest", "--test-dir", directory]
     found += [(test, [*ctest, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
     return [simulator for simulator in found if simulator[0] in chosen]
 
 
 def control(directory, seeds, core_seeds, chosen):
-    """Runs the tree as it is over the seeds that mutants get, since one that fails anyway would find them
-    all; the seconds a seed takes by simulator. Ends if anything is found."""
+    """Runs the first round on the unchanged tree, and exits if it fails. Keeps the simulators for `confirm`. Returns the
+    seconds that a seed takes, by simulator."""
     took = {}
-    for by, command, count in simulators(directory, core_seeds, seeds, chosen):
+    for by, command, count in simulators(directory, core_seeds, seeds, chosen, ROUND_DIVISORS[0]):
         start = time.monotonic()
         ran = run(command)
         if ran.returncode != 0:
             sys.exit(f"the tree as it is fails, so that no find would mean anything:\n{ran.stdout[-4000:]}")
         took[by] = (time.monotonic() - start) / count
         print(f"{'(none: the tree as it is)':62} {'clean':9} {count:>6}  {took[by] * count:.0f}  {by}", flush=True)
+        if "--seeds" in command:
+            shutil.copy(next(word for word in command if isinstance(word, pathlib.Path)), SCRATCH)
     return took
+
+
+def confirm(command, seed):
+    """Exits unless the unchanged simulator passes the seed at which a mutant's `command` has failed."""
+    unchanged = [SCRATCH / word.name if isinstance(word, pathlib.Path) else word for word in command[:-1]]
+    ran = run([*unchanged, "1", "--first", str(seed)])
+    if ran.returncode != 0:
+        sys.exit(f"the unchanged tree fails seed {seed} too:\n{ran.stdout[-4000:]}")
 
 
 def hunt(directory, seeds, core_seeds, took, chosen):
     """Verdict ("found", "missed" or "hung"), by which simulator, and at which seed."""
-    for by, command, count in simulators(directory, core_seeds, seeds, chosen):
-        try:
-            ran = run(command, timeout=60 + SLOWDOWN_MAX * took[by] * count)
-        except subprocess.TimeoutExpired:
-            return "hung", by, None
-        if by in TESTS and "***Timeout" in ran.stdout:
-            return "hung", by, None
-        seed = failing_seed(ran.stdout)
-        # Runs of whole systems also fail for what never happened in them, which is no find.
-        if seed is not None or (not (TARGETS | TESTS)[by].endswith("soak") and ran.returncode != 0):
-            return "found", by, seed
+    for divisor in ROUND_DIVISORS:
+        for by, command, count in simulators(directory, core_seeds, seeds, chosen, divisor):
+            has_seeds = "--seeds" in command
+            if not has_seeds and divisor != ROUND_DIVISORS[0]:
+                continue
+            try:
+                ran = run(command, timeout=60 + SLOWDOWN_MAX * took[by] * count)
+            except subprocess.TimeoutExpired:
+                return "hung", by, None
+            if by in TESTS and "***Timeout" in ran.stdout:
+                return "hung", by, None
+            seed = failing_seed(ran.stdout)
+            if seed is not None and has_seeds:
+                confirm(command, seed)
+            # Runs of whole systems also fail for what never happened in them, which is no find.
+            if seed is not None or (not (TARGETS | TESTS)[by].endswith("soak") and ran.returncode != 0):
+                return "found", by, seed
     return "missed", "-", None
 
 
@@ -618,6 +636,7 @@ def parse_arguments():
     parser.add_argument("--only", nargs="*", default=[], help="parts of names")
     parser.add_argument("--by", nargs="+", choices=[*TARGETS, *TESTS], default=[*TARGETS, *TESTS],
                         help="the simulators and tests to run; other mutants are left out")
+    parser.add_argument("--quarter", type=int, choices=range(4), help="only every fourth mutant, from this one")
     parser.add_argument("--seeds", type=seeds_up_to(SEEDS_MAX), default=SEEDS_MAX,
                         help=f"of each kind of simulated cluster, at most {SEEDS_MAX}")
     parser.add_argument("--core-seeds", type=seeds_up_to(CORE_SEEDS_MAX), default=CORE_SEEDS_MAX,
@@ -637,6 +656,8 @@ def choose(only, by):
 def main():
     arguments = parse_arguments()
     chosen = choose(arguments.only, arguments.by)
+    if arguments.quarter is not None:
+        chosen = chosen[arguments.quarter::4]
     if not chosen:
         sys.exit(f"--only {' '.join(arguments.only)}: no mutant that --by selects has that in its name")
     if arguments.check:
