@@ -54,3 +54,4 @@ SELECT row_to_json(t)::jsonb FROM (VALUES (1, 'a')) t(n, s)
 SELECT id, round(regr_slope(a, b) OVER (ORDER BY id)::numeric, 6) FROM t1
 SELECT sum((SELECT max(id / t1.a) FROM t2)) FILTER (WHERE a <> 0) FROM t1
 SELECT id, CASE WHEN id < 0 THEN (SELECT id FROM t2) + (SELECT 1 / count(*) FROM empty) END FROM t1
+SELECT to_char(interval '-12 hours', 'HH12:MI'), to_char(interval '-24 hours -5 minutes', 'HH12 HH24')

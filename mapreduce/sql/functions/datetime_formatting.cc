@@ -140,7 +140,10 @@ Value FormatInterval(Call& call) {
                                " is invalid for an interval");
     // The sign of days and of fractions counts towards their width.
     const bool is_fraction = item.field == kMillisecond || item.field == kMicrosecond;
-    const int width = item.width + (*number < 0 && !is_fraction && item.field != kDay ? 1 : 0);
+    // PostgreSQL also leaves the place of a sign for the hour 12 that stands for -12 or -24.
+    const bool is_negative =
+        (item.field == kHour12 ? NumberOfField(kHour24, Interval::Of(call[0])) : number) < 0;
+    const int width = item.width + (is_negative && !is_fraction && item.field != kDay ? 1 : 0);
     absl::StrAppendFormat(&text, "%0*d", item.padded || is_fraction ? width : 1, *number);
   }
   return call.context.arena.Copy(text);
