@@ -55,11 +55,13 @@ LogicalQuery NoRows() {
 
 class PlannableQuery final : public BoundQuery {
  public:
-  PlannableQuery(LogicalQuery logical, ProgramSettings settings, PlanOptions options, bool extended)
+  PlannableQuery(LogicalQuery logical, ProgramSettings settings, PlanOptions options, bool extended,
+                 bool guards)
       : logical_(std::move(logical)),
         settings_(std::move(settings)),
         options_(options),
-        extended_(extended) {}
+        extended_(extended),
+        guards_(guards) {}
 
   // Plans without sizes, which the ranges and the filters do not depend on.
   absl::Status FindScans(bool may_use_indexes) {
@@ -103,6 +105,10 @@ class PlannableQuery final : public BoundQuery {
     auto stages = PlanStages(logical_, size_scan, options);
     if (!stages.ok()) return stages.status();
     CompiledQuery compiled{.explanation = Explain(*stages)};
+    if (!guards_) {
+      compiled.explanation.emplace_back(
+          "Subqueries run for all rows, because skipping rows would need too many stages");
+    }
     jobs::Graph& graph = compiled.graph;
     std::vector<StageProgram> code;
     for (Stream& stage : *stages) {
@@ -139,6 +145,7 @@ class PlannableQuery final : public BoundQuery {
   const ProgramSettings settings_;
   const PlanOptions options_;
   const bool extended_;  // see EncodeProgram
+  const bool guards_;    // see BinderOptions
   std::vector<KeyRange> scans_;
   std::vector<RecordFilter> filters_;
   bool aggregates_ = true;
@@ -214,7 +221,7 @@ absl::StatusOr<std::shared_ptr<const BoundQuery>> BindSyntax(const jobs::Query& 
                                                    .may_rescan = !environment.skips_records,
                                                    .sorts_in_parallel = extended && !parts.view,
                                                    .moves_conditions = environment.optimises},
-                                       extended);
+                                       extended, guards);
   // A view reads the splits that have changed, and bad records are counted in the whole table.
   const bool may_use_indexes = environment.cluster_version >= kServedRecipesClusterVersion &&
                                !parts.view && !environment.skips_records;

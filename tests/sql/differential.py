@@ -3,6 +3,7 @@
 import argparse
 import collections
 import contextlib
+import dataclasses
 import functools
 import os
 import pathlib
@@ -100,6 +101,10 @@ def run_seed(kvd, postgres, seed, queries, constants=0, earlier=None):
                 break
         run = functools.partial(run_query, kvd, zone=zone, **plan)
         outcome, described = judge(query, found := run(query), expected)
+        if outcome == DIFFERENT and GUARDED in (found.error or ""):
+            plan_lines = run(dataclasses.replace(query, text=f"EXPLAIN {query.text}")).rows
+            if plan_lines and "too many stages" in plan_lines[-1][0]:
+                outcome = REFUSED
         if outcome in (ROWS, NO_ROWS) and number < queries and number % 4 == 0:
             if differs := rewrites_differ(run, query, generator.partitions(query), found):
                 outcome, described = DIFFERENT, differs

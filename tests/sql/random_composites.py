@@ -114,9 +114,11 @@ class CompositeGenerator(Generator):
     def grouping(self, scope, close):
         if self.outer or not self.maybe(0.25):
             return super().grouping(scope, close)
-        # PostgreSQL 15 sorts wrongly by a key that a condition equates with another value.
-        keys = [Expression(f"coalesce({one.text})", one.kind)
-                for one in self.chance.sample(scope, min(len(scope), self.chance.randint(1, 3)))]
+        # PostgreSQL 15 sorts wrongly by a key that a condition equates with another value, or that
+        # is the same expression as another key.
+        chosen = self.chance.sample(scope, min(len(scope), self.chance.randint(1, 3)))
+        keys = [Expression(f"coalesce({', '.join([one.text] * count)})", one.kind)
+                for count, one in enumerate(chosen, 1)]
         names = [one.text for one in keys]
 
         def subset():
@@ -127,7 +129,7 @@ class CompositeGenerator(Generator):
             f"GROUPING SETS (({listed}), {subset()}, {subset()})",
             f"DISTINCT ROLLUP ({listed}), CUBE ({names[-1]})"])
         outputs = [*map(representative, keys), self.aggregate(scope, close),
-                   Expression(f"GROUPING({listed})", "bigint")]
+                   Expression(f"GROUPING({listed})::bigint", "bigint")]
         having = f" HAVING GROUPING({names[0]}) = 0 OR count(*) < 9" * self.maybe(0.2)
         return outputs, f" GROUP BY {text}{having}"
 

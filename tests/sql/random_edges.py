@@ -73,7 +73,8 @@ class EdgeGenerator(CompositeGenerator):
         x, y = f"{alias}.x", f"{alias}.y"
         sets = self.chance.choice([f"ROLLUP ({x}, {y})", f"CUBE ({x}, {y})",
                                    f"GROUPING SETS (({x}), ({y}), ())"])
-        outputs = [Expression(text, "bigint") for text in (x, y, "count(*)", f"GROUPING({x}, {y})")]
+        outputs = [Expression(text, "bigint")
+                   for text in (x, y, "count(*)", f"GROUPING({x}, {y})::bigint")]
         having = f" HAVING {self.constant_condition()}" * self.maybe(0.3)
         # PostgreSQL 15 confuses two keys of one column when it sorts or repeats them.
         source = f"(SELECT {key} AS x, {key}⟦ + 0⟧ AS y FROM {table.text}) {alias}"
@@ -83,8 +84,9 @@ class EdgeGenerator(CompositeGenerator):
         """Returns an item of FROM with the columns k and v, and its total order."""
         alias, shape = self.alias(), self.chance.random()
         if shape < 0.15:
-            rows = ", ".join(f"({self.chance.randint(0, 1)}, '{self.chance.choice('xyzab')}', {n})"
-                             for n in range(self.chance.randint(1, 6)))
+            rows = ", ".join(
+                f"({self.chance.randint(0, 1)}::bigint, '{self.chance.choice('xyzab')}', {n})"
+                for n in range(self.chance.randint(1, 6)))
             return f"(VALUES {rows}) {alias}(k, v, n)", alias, f"{alias}.n"
         if shape < 0.3:
             array = str(self.chance.sample(range(20), 5))
@@ -170,19 +172,14 @@ class EdgeGenerator(CompositeGenerator):
             order = f"{one.text}{' DESC' * self.maybe(0.3)}"
             return "mode", f"() WITHIN GROUP (ORDER BY {order})", one.kind, one.mode
         if shape < 0.08 and numbers and close:
-            name = self.chance.choice(
-                [
-                    "corr",
-                    "covar_pop",
-                    "covar_samp",
-                    *(
-                        f"regr_{part}"
-                        for part in "avgx avgy count intercept r2 slope sxx sxy syy".split()
-                    ),
-                ]
-            )
+            parts = "avgx avgy count intercept r2 slope sxx sxy syy".split()
+            name = self.chance.choice(["corr", "covar_pop", "covar_samp",
+                                       *(f"regr_{part}" for part in parts)])
             kind = "bigint" if name == "regr_count" else "double"
-            return name, f"({', '.join(self.chance.choices(numbers, k=2))})", kind, CLOSE
+            # For a constant such as 0.1, PostgreSQL 15 divides by its own rounding error.
+            exact_numbers = [f"floor({one} * 8) / 8" if one.endswith(".f") else one
+                             for one in numbers]
+            return name, f"({', '.join(self.chance.choices(exact_numbers, k=2))})", kind, CLOSE
         return super().aggregate_call(scope, close)
 
     def partitions(self, query):

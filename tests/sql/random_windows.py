@@ -79,4 +79,6 @@ def window_call(generator, scope, unique, close):
     window = (clause("PARTITION BY", [key.text for key in partition])
               + clause("ORDER BY", [key.text + generator.direction() for key in order])
               + frame(chance, *chance.choice(units)) * generator.maybe(0.7))
-    return Expression(f"({one.text} OVER ({window.strip()}))", one.kind, one.mode)
+    # PostgreSQL's result of ntile has 32 bits, which changes the type of its sum.
+    cast = "::bigint" * one.text.startswith("ntile")
+    return Expression(f"({one.text} OVER ({window.strip()}){cast})", one.kind, one.mode)
