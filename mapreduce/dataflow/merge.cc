@@ -1,5 +1,6 @@
 #include "mapreduce/dataflow/merge.h"
 
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -14,7 +15,7 @@ uint64_t KeyPrefix(std::string_view key) {
   } else if (!key.empty()) {
     std::memcpy(&prefix, key.data(), key.size());
   }
-  return __builtin_bswap64(prefix);
+  return std::byteswap(prefix);
 }
 
 bool SourcePairs::Damaged(const char* what) {

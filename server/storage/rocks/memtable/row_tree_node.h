@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 
@@ -23,7 +24,7 @@ inline uint64_t Digest(const rocksdb::Slice& user_key, size_t at) {
   uint64_t bytes = 0;
   if (at < user_key.size())
     std::memcpy(&bytes, user_key.data() + at, std::min<size_t>(8, user_key.size() - at));
-  return __builtin_bswap64(bytes);
+  return std::byteswap(bytes);
 }
 
 inline uint32_t SharedBytes(const rocksdb::Slice& a, const rocksdb::Slice& b, uint32_t most) {

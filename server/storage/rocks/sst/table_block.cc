@@ -42,7 +42,7 @@ std::optional<size_t> FindBlock(const Blocks& index, std::string_view key) {
 uint64_t LittleEndian(std::string_view bytes) {
   uint64_t number = 0;
   std::memcpy(&number, bytes.data(), bytes.size());
-  return std::endian::native == std::endian::little ? number : __builtin_bswap64(number);
+  return std::endian::native == std::endian::little ? number : std::byteswap(number);
 }
 
 void BlockEntries::Open(std::string_view block) {
