@@ -99,7 +99,7 @@ export async function* stream<Method extends keyof v1.Streams>(
   if (!body) return;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   try {
-    for (let partial = ""; ; ) {
+    for (let partial = ""; ;) {
       const { value } = await reader.read().catch(noResponse);
       if (value === undefined) return;
       const lines = value.split("\n");

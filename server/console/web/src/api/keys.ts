@@ -1,7 +1,7 @@
 // Reads pages of keys, the prefixes below a prefix, and table descriptors.
 import { csvParseRows } from "d3-dsv";
 import { type Bytes, prefixEnd, toText } from "../text/bytes";
-import { stream, type Request, call } from "./client";
+import { call, type Request, stream } from "./client";
 import { sleep } from "./sleep";
 
 export interface Row {

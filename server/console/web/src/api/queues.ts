@@ -24,7 +24,7 @@ export async function peekItems(
   peek: number,
   signal: AbortSignal,
 ): Promise<v1.GetQueueResponse> {
-  for (let page_token = ""; ; ) {
+  for (let page_token = ""; ;) {
     const response = await call("Kv/GetQueue", { name: btoa(queue), peek, page_token }, signal);
     page_token = response.next_page_token;
     if (!page_token || response.items.length > 0) return response;

@@ -1,7 +1,7 @@
 // The user's identity, and the store's clock.
 import { createContext, useContext } from "react";
 import { type Bytes, fromText, prefixEnd, showKey } from "../text/bytes";
-import { TOKEN_ITEM, call } from "./client";
+import { call, TOKEN_ITEM } from "./client";
 
 export const readOnly = document.documentElement.dataset.mode === "read-only";
 /** False on a page that the user may only view. */

@@ -1,7 +1,7 @@
 // Lists the tables and their columns.
 import { csvParseRows } from "d3-dsv";
 import { type Bytes, prefixEnd, toText } from "../text/bytes";
-import { DESCRIPTORS, TYPES_SUFFIX, isDescriptor, range, scanPage } from "./keys";
+import { DESCRIPTORS, isDescriptor, range, scanPage, TYPES_SUFFIX } from "./keys";
 
 export interface TableInfo {
   prefix: Bytes;

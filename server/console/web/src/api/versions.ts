@@ -1,7 +1,7 @@
 // Reads the retained versions of a key, the newest first. Snapshot reads step back through puts,
 // so a key with millions of versions costs no more than another one. A watch finds the deletes.
 import type { Bytes } from "../text/bytes";
-import { stream, Code, call, hasCode } from "./client";
+import { Code, call, hasCode, stream } from "./client";
 import { at, range } from "./keys";
 
 export interface KeyVersion {

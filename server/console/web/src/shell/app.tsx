@@ -1,7 +1,7 @@
 // The frame of all pages.
 import { type ReactNode, useEffect } from "react";
-import { Code, TOKEN_ITEM, hasCode } from "../api/client";
-import { CallerContext, MayChange, fetchCaller, logOut, readOnly, useCaller } from "../api/session";
+import { Code, hasCode, TOKEN_ITEM } from "../api/client";
+import { CallerContext, fetchCaller, logOut, MayChange, readOnly, useCaller } from "../api/session";
 import { Access } from "../pages/access/access";
 import { Clients } from "../pages/clients/clients";
 import { Cluster } from "../pages/cluster/cluster";
@@ -136,9 +136,9 @@ function Frame(): ReactNode {
         <Boundary key={path}>
           <DialogHost>
             {page && permitted.includes(page) ? (
-              <MayChange.Provider value={caller.admin || !page.monitor}>
+              <MayChange value={caller.admin || !page.monitor}>
                 <page.View />
-              </MayChange.Provider>
+              </MayChange>
             ) : (
               <Empty>
                 {page
@@ -158,10 +158,10 @@ export function App(): ReactNode {
   const anonymous = hasCode(caller.error, Code.unauthenticated);
   if (caller.data)
     return (
-      <CallerContext.Provider value={caller.data}>
+      <CallerContext value={caller.data}>
         <Frame key={caller.data.user} />
         {anonymous && <LoginAgain />}
-      </CallerContext.Provider>
+      </CallerContext>
     );
   return (
     <main className="card entrance">

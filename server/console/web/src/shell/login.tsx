@@ -1,11 +1,11 @@
-import { type FormEvent, type ReactNode, useEffect, useRef, useState } from "react";
+import { type ReactNode, type SubmitEvent, useEffect, useRef, useState } from "react";
 import { logIn } from "../api/session";
 import { reload } from "../state/query";
 import { Alert } from "../ui/blocks";
 
 export function Login(): ReactNode {
   const [failure, setFailure] = useState<Error>();
-  const submit = (event: FormEvent<HTMLFormElement>): void => {
+  const submit = (event: SubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
     logIn(String(form.get("user")).trim(), String(form.get("password"))).then(reload, setFailure);

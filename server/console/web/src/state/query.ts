@@ -1,6 +1,6 @@
 // Loads data for a view, and keeps it current while the page is visible.
 import { useEffect, useRef, useState } from "react";
-import { type Request, call } from "../api/client";
+import { call, type Request } from "../api/client";
 import { sleep } from "../api/sleep";
 
 /** After an error, `data` is the last result. */

@@ -7,7 +7,7 @@ const CONTEXT_MAX = 60;
 /** Splits a row of CSV. An empty field without quotes is NULL. */
 export function sqlCells(row: Bytes): (Bytes | null)[] {
   const cells: (Bytes | null)[] = [];
-  for (let start = 0; start <= row.length; ) {
+  for (let start = 0; start <= row.length;) {
     const quoted = row[start] === '"';
     let end = start;
     while (row[end] === '"') end = row.indexOf('"', end + 1) + 1 || row.length;

@@ -1,8 +1,8 @@
 // Every change is confirmed in a dialog, which shows its kvctl command and the store's refusal.
 import {
-  type FormEvent,
-  type ReactNode,
   createContext,
+  type ReactNode,
+  type SubmitEvent,
   useContext,
   useEffect,
   useRef,
@@ -25,10 +25,10 @@ export function DialogHost(props: { children: ReactNode }): ReactNode {
     return () => removeEventListener("hashchange", close);
   }, []);
   return (
-    <ShowDialog.Provider value={show}>
+    <ShowDialog value={show}>
       {props.children}
       {dialog}
-    </ShowDialog.Provider>
+    </ShowDialog>
   );
 }
 
@@ -70,7 +70,7 @@ export function ActionDialog(props: {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState("");
   useEffect(() => dialog.current?.showModal(), []);
-  const submit = async (event: FormEvent): Promise<void> => {
+  const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     setBusy(true);
     setFailure("");

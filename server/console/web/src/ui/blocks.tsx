@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { Code, hasCode } from "../api/client";
 import type { Tone } from "../api/stores";
 import type { Query } from "../state/query";
-import { type Params, link, linkWith } from "../state/route";
+import { link, linkWith, type Params } from "../state/route";
 import { type Bytes, showKey } from "../text/bytes";
 import { sentence } from "../text/format";
 import { showTupleKey } from "../text/tuples";

@@ -3,9 +3,9 @@ import {
   Chart,
   type ChartOptions,
   Filler,
+  LinearScale,
   LineController,
   LineElement,
-  LinearScale,
   PointElement,
   Tooltip,
 } from "chart.js";
@@ -55,7 +55,8 @@ function optionsOf({ load, format }: Props): ChartOptions<"line"> {
       },
       y: {
         beginAtZero: true,
-        grid: { color: themeColor("line"), drawBorder: false },
+        grid: { color: themeColor("line") },
+        border: { display: false },
         ticks: { ...ticks, maxTicksLimit: 4, callback: (value) => format(Number(value)) },
       },
     },
@@ -64,9 +65,9 @@ function optionsOf({ load, format }: Props): ChartOptions<"line"> {
         callbacks: {
           title: ([item]) =>
             item
-              ? `${clock(item.parsed.x)}, stores reporting: ${load.steps[item.dataIndex]?.stores}`
+              ? `${clock(Number(item.parsed.x))}, stores reporting: ${load.steps[item.dataIndex]?.stores}`
               : "",
-          label: (item) => `${item.dataset.label} ${format(item.parsed.y)}`,
+          label: (item) => `${item.dataset.label} ${format(Number(item.parsed.y))}`,
         },
       },
     },
@@ -76,7 +77,7 @@ function optionsOf({ load, format }: Props): ChartOptions<"line"> {
 export function LineChart(props: Props): ReactNode {
   const { title, load, series, format } = props;
   const canvas = useRef<HTMLCanvasElement>(null);
-  const chart = useRef<Chart<"line">>();
+  const chart = useRef<Chart<"line">>(undefined);
   useTheme();
   useEffect(() => () => chart.current?.destroy(), []);
   useEffect(() => {

@@ -1,7 +1,7 @@
 // Searches the keys with a prefix for queues and collections, and offers to continue.
 import { type ReactNode, useState } from "react";
 import { range } from "../api/keys";
-import { type Names, continueSearch, startSearch } from "../api/names";
+import { continueSearch, type Names, startSearch } from "../api/names";
 import { useCaller } from "../api/session";
 import { useQuery } from "../state/query";
 import { type Bytes, prefixEnd, showKey } from "../text/bytes";

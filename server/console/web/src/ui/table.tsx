@@ -80,7 +80,7 @@ export function Paged<T>(props: {
   children: (items: T[]) => ReactNode;
 }): ReactNode {
   const { param, items, size = 25 } = props;
-  const requested = Number.parseInt(useRoute().params[param] ?? "");
+  const requested = Number.parseInt(useRoute().params[param] ?? "", 10);
   const start = requested > 0 && requested < items.length ? requested : 0;
   const end = Math.min(start + size, items.length);
   return (

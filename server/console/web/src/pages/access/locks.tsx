@@ -41,7 +41,11 @@ export function Locks({
   title,
   names,
   leases = [],
-}: { title: string; names: Bytes[]; leases?: v1.LeaseResponse.Lease[] }): ReactNode {
+}: {
+  title: string;
+  names: Bytes[];
+  leases?: v1.LeaseResponse.Lease[];
+}): ReactNode {
   const query = useQuery(
     [title],
     (signal) => Promise.all(names.map((name) => fetchLine(name, leases, signal))),

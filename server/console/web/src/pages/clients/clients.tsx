@@ -7,7 +7,7 @@ import { kvctl } from "../../text/kvctl";
 import { Action, ActionDialog } from "../../ui/action";
 import { Alert, Card, Heading, Loaded } from "../../ui/blocks";
 import { Table } from "../../ui/table";
-import { type Sample, fetchSample, labelOf } from "./owners";
+import { fetchSample, labelOf, type Sample } from "./owners";
 
 const ROWS_MAX = 100;
 

@@ -5,7 +5,7 @@ import { Card, Heading, Loaded } from "../../ui/blocks";
 import { Split } from "./actions";
 import { Copies } from "./copies";
 import { EtcdKeyspaces } from "./etcd_keyspaces";
-import { Operations, isOpen } from "./operations";
+import { isOpen, Operations } from "./operations";
 import { ReplicaLegend, ReplicaMatrix } from "./replica_matrix";
 import { Shards } from "./shards";
 

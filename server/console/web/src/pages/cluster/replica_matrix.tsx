@@ -95,7 +95,10 @@ export function ReplicaLegend(): ReactNode {
 export function ReplicaMatrix({
   stores,
   operations,
-}: { stores: Store[]; operations: Operation[] }): ReactNode {
+}: {
+  stores: Store[];
+  operations: Operation[];
+}): ReactNode {
   return (
     <Paged param="groups" items={groupsOf(stores, operations)} size={PAGE_GROUPS}>
       {(groups) => (

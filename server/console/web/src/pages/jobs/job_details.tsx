@@ -12,7 +12,7 @@ import { Alert, Card, Empty, Facts, Heading, KeyLink, Loaded, PrefixLink } from 
 import { StatementError } from "../../ui/statement_error";
 import { Paged, Table } from "../../ui/table";
 import { Result } from "./result";
-import { Inputs, State, Warnings, elapsed, isOver, lag } from "./status";
+import { elapsed, Inputs, isOver, lag, State, Warnings } from "./status";
 import { Timeline } from "./timeline";
 
 function Summary({ job }: { job: v1.JobStatus }): ReactNode {

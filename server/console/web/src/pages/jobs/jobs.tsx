@@ -7,7 +7,7 @@ import { Card, Empty, Heading, Loaded, PrefixLink } from "../../ui/blocks";
 import { Pager, Table } from "../../ui/table";
 import { JobDetails } from "./job_details";
 import { RunDialog } from "./run_dialog";
-import { Inputs, State, elapsed, lag } from "./status";
+import { elapsed, Inputs, lag, State } from "./status";
 
 const PAGE_JOBS = 25;
 

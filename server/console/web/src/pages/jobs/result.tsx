@@ -1,7 +1,7 @@
 // The first rows of a job's output.
 import type { ReactNode } from "react";
-import { stream, Code, hasCode } from "../../api/client";
-import { type Row, at, range, scanPage } from "../../api/keys";
+import { Code, hasCode, stream } from "../../api/client";
+import { at, type Row, range, scanPage } from "../../api/keys";
 import { ONCE, useQuery } from "../../state/query";
 import { prefixEnd, preview, showKey, showValue } from "../../text/bytes";
 import { count, plural } from "../../text/format";

@@ -1,11 +1,11 @@
 // Submits a job from a template. The form follows the template's parameters.
 import { type ReactNode, useState } from "react";
-import { type Request, call } from "../../api/client";
+import { call, type Request } from "../../api/client";
 import { ONCE, useCall } from "../../state/query";
 import { link } from "../../state/route";
 import { parseKey } from "../../text/bytes";
 import { sentence } from "../../text/format";
-import { type Word, kvctl } from "../../text/kvctl";
+import { kvctl, type Word } from "../../text/kvctl";
 import { ActionDialog } from "../../ui/action";
 import { Alert, Check, Field } from "../../ui/blocks";
 

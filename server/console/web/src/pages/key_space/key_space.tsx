@@ -4,7 +4,7 @@ import { link, useRoute } from "../../state/route";
 import { parseKey } from "../../text/bytes";
 import { duration, rate, size } from "../../text/format";
 import { Card, Empty, Heading, Loaded, Tabs } from "../../ui/blocks";
-import { METRICS, type Metric, heatRows } from "./heat_grid";
+import { heatRows, METRICS, type Metric } from "./heat_grid";
 import { HeatMap } from "./heat_map";
 import { RangeDetails } from "./range_details";
 

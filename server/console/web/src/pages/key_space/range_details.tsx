@@ -65,7 +65,11 @@ export function RangeDetails({
   row,
   metric,
   format,
-}: { row: HeatRow; metric: Metric; format: (value: number) => string }): ReactNode {
+}: {
+  row: HeatRow;
+  metric: Metric;
+  format: (value: number) => string;
+}): ReactNode {
   const start = showKey(row.start);
   const Link = row.hotKey && row.hotKey.length < SAMPLED_KEY_BYTES ? KeyLink : PrefixLink;
   return (

@@ -1,6 +1,6 @@
 // Writes one key, only if it still has the version that the user saw.
 import { type ReactNode, useState } from "react";
-import { type Request, call } from "../../api/client";
+import { call, type Request } from "../../api/client";
 import { link } from "../../state/route";
 import {
   type Bytes,
@@ -13,7 +13,7 @@ import {
 } from "../../text/bytes";
 import { dateTime } from "../../text/format";
 import { indentJson } from "../../text/json";
-import { type Word, kvctl } from "../../text/kvctl";
+import { kvctl, type Word } from "../../text/kvctl";
 import { guessFormat } from "../../text/values";
 import { ActionDialog } from "../../ui/action";
 import { Check, Field } from "../../ui/blocks";

@@ -8,7 +8,7 @@ import type { Bytes } from "../../text/bytes";
 import { dateTime, duration, millisOf, size } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
 import { showTupleKey } from "../../text/tuples";
-import { FORMATS, SHOWN_BYTES_MAX, formatValue, guessFormat } from "../../text/values";
+import { FORMATS, formatValue, guessFormat, SHOWN_BYTES_MAX } from "../../text/values";
 import { Action } from "../../ui/action";
 import { Card, Empty, Facts, Loaded, Tabs } from "../../ui/blocks";
 import { Command } from "../../ui/command";
@@ -19,7 +19,11 @@ function Value({
   version,
   value,
   format,
-}: { version: v1.Version; value: Bytes; format: string }): ReactNode {
+}: {
+  version: v1.Version;
+  value: Bytes;
+  format: string;
+}): ReactNode {
   const text = formatValue(value, format);
   const { expires_at } = version;
   return (

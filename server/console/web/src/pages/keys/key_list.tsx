@@ -1,12 +1,12 @@
 // A page of keys, which is read again when it changes.
 import type { ReactNode } from "react";
 import {
+  awaitChange,
   type Layout,
+  layoutOf,
   PAGE_ROWS,
   type Page,
   type Row,
-  awaitChange,
-  layoutOf,
   range,
   scanPage,
 } from "../../api/keys";

@@ -7,7 +7,7 @@ import { linkWith, useRoute } from "../../state/route";
 import type { Bytes } from "../../text/bytes";
 import { dateTime, size } from "../../text/format";
 import { kvctl } from "../../text/kvctl";
-import { SHOWN_BYTES_MAX, formatValue } from "../../text/values";
+import { formatValue, SHOWN_BYTES_MAX } from "../../text/values";
 import { Card, Empty, Loaded } from "../../ui/blocks";
 import { Command } from "../../ui/command";
 import { Pager } from "../../ui/table";
@@ -23,7 +23,11 @@ function Diff({
   before = "",
   after = "",
   format,
-}: { before?: Bytes; after?: Bytes; format: string }): ReactNode {
+}: {
+  before?: Bytes;
+  after?: Bytes;
+  format: string;
+}): ReactNode {
   return useMemo(() => {
     const old = linesOf(before, format);
     const current = linesOf(after, format);
@@ -56,7 +60,11 @@ function History({
   versions,
   more,
   format,
-}: { versions: KeyVersion[]; more: boolean; format: string }): ReactNode {
+}: {
+  versions: KeyVersion[];
+  more: boolean;
+  format: string;
+}): ReactNode {
   const { version } = useRoute().params;
   if (versions.length === 0) return <Empty>No versions are retained.</Empty>;
   const listed = more ? versions.slice(0, -1) : versions;
@@ -95,7 +103,11 @@ export function Versions({
   name,
   format,
   current,
-}: { name: Bytes; format: string; current: string }): ReactNode {
+}: {
+  name: Bytes;
+  format: string;
+  current: string;
+}): ReactNode {
   const { newest } = useRoute().params;
   const query = useQuery(
     [name, newest],

@@ -42,7 +42,11 @@ function Verdict({
   health,
   stale,
   stores,
-}: { health: v1.ListTroublesResponse; stale: boolean; stores: Store[] }): ReactNode {
+}: {
+  health: v1.ListTroublesResponse;
+  stale: boolean;
+  stores: Store[];
+}): ReactNode {
   const [verdict, tone] = stale ? ["Unknown", "neutral"] : verdictOf(health);
   const { troubles, whole, last_backup: backup, last_verification: verification } = health;
   const noBackup = whole ? "None" : "Unknown";

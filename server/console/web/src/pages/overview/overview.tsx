@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { type Load, SPANS, quantile, sum, useLoad } from "../../api/load";
+import { type Load, quantile, SPANS, sum, useLoad } from "../../api/load";
 import { useStores } from "../../api/stores";
 import { useRoute } from "../../state/route";
 import { duration, rate, size } from "../../text/format";

@@ -1,6 +1,6 @@
 // The lengths of several queues, each with its dead letters.
 import type { ReactNode } from "react";
-import { DEAD_SUFFIX, countItems } from "../../api/queues";
+import { countItems, DEAD_SUFFIX } from "../../api/queues";
 import { link } from "../../state/route";
 import { type Bytes, showKey } from "../../text/bytes";
 import { Badge, Failure, Loaded } from "../../ui/blocks";

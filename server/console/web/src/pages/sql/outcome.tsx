@@ -9,7 +9,7 @@ import { plural, sentence } from "../../text/format";
 import { Alert, Card, Loaded, PrefixLink } from "../../ui/blocks";
 import { StatementError } from "../../ui/statement_error";
 import { Result } from "../jobs/result";
-import { State, Warnings, elapsed, isOver } from "../jobs/status";
+import { elapsed, isOver, State, Warnings } from "../jobs/status";
 
 const PAUSE_MS_MAX = 100;
 

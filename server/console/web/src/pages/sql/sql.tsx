@@ -8,7 +8,7 @@ import { kvctl } from "../../text/kvctl";
 import { ActionDialog, useShowDialog } from "../../ui/action";
 import { Card, Check, Heading } from "../../ui/blocks";
 import { StatementError } from "../../ui/statement_error";
-import { Outcome, drops } from "./outcome";
+import { drops, Outcome } from "./outcome";
 import { TableList } from "./table_list";
 
 /** A response that needs no job. */
