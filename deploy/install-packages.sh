@@ -1,28 +1,28 @@
 #!/usr/bin/env bash
 # Installs the packages that kvd needs on Debian 12 or 13, if any is missing. On another system it lists them, and succeeds.
 #
-#   deploy/install-packages.sh [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|node|machines|arm64|sanitizers
+#   deploy/install-packages.sh [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|machines|arm64|sanitizers
 #
 #   build                  what a release build and the quick start need
 #   release                that, and the tools that make the archive and the packages
 #   test                   that, and what the tests need
 #   lint                   what tests/lint.sh needs, alone
 #   bench                  as test, and the peers to compare with
-#   mrmpi, postgres, node  a peer of jobs each, or what it runs on, alone
+#   mrmpi, postgres        a peer of jobs each, alone
 #   patroni                what tests/long.sh patroni needs, alone
 #   machines               what the steps of tests/long.sh with minimal Debian roots need, alone
 #   arm64                  as test, and a cross compiler and an emulator
 #   sanitizers             as test, and clang's sanitizers and coverage tools
 #
+# GCC 16, CMake 4.4 and Node.js 26 are not among them: the groups that build kvd fail without these tools.
 # Servers among them (prometheus, etcd, redis, postgresql, patroni, nginx) are wanted as programs: none is started as a service.
 set -euo pipefail
-build=(g++ clang-19 cmake ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
+build=(binutils libc6-dev ninja-build pkg-config ccache libgrpc++-dev libgrpc-dev protobuf-compiler-grpc
   protobuf-compiler libprotobuf-dev librocksdb-dev libabsl-dev prometheus-cpp-dev libcli11-dev
   libspdlog-dev libisal-dev libedit-dev libzstd-dev liblz4-dev libxxhash-dev
   libsimdjson-dev libpg-query-dev tzdata libsnappy-dev libbz2-dev zlib1g-dev libssl-dev libre2-dev libc-ares-dev libjemalloc-dev libgflags-dev libboost-dev
   libgoogle-perftools-dev
-  libcurl4-openssl-dev libexpat1-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl
-  esbuild node-react node-react-dom node-chart.js node-d3-dsv node-diff)
+  libcurl4-openssl-dev libexpat1-dev liblua5.4-dev liblzma-dev nlohmann-json3-dev wamerican procps curl)
 release=(dpkg-dev file patchelf)
 # libhttp-parser2.9 is for the programs of released versions.
 tests=(libhttp-parser2.9 libgtest-dev libgmock-dev libbenchmark-dev mold python3 python3-grpcio python3-protobuf git prometheus
@@ -35,8 +35,7 @@ bench=(redis-server redis-tools golang-mongodb-mongo-driver-dev linux-perf)
 mrmpi=(g++ libmrmpi-dev libopenmpi-dev openmpi-bin)
 postgres=(postgresql)
 patroni=(postgresql patroni python3-etcd)
-node=(nodejs npm)
-sanitizers=(libclang-rt-19-dev llvm-19)
+sanitizers=(clang-22 libclang-rt-22-dev llvm-22)
 list=0
 [ "${1:-}" != --list ] || { list=1; shift; }
 case "${1:-}" in
@@ -48,27 +47,22 @@ case "${1:-}" in
   mrmpi) wanted=("${mrmpi[@]}") ;;
   postgres) wanted=("${postgres[@]}") ;;
   patroni) wanted=("${patroni[@]}") ;;
-  node)
-    # Node's own package has npm in it, and conflicts with Debian's.
-    command -v node >/dev/null && command -v npm >/dev/null && exit 0
-    wanted=("${node[@]}")
-    ;;
   machines) wanted=(buildah debootstrap systemd-container python3-yaml) ;;
-  arm64) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" g++-aarch64-linux-gnu mmdebstrap qemu-user) ;;
+  arm64) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" clang-22 lld-22 llvm-22 mmdebstrap qemu-user) ;;
   sanitizers) wanted=("${build[@]}" "${release[@]}" "${tests[@]}" "${sanitizers[@]}") ;;
-  *) echo "usage: $0 [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|node|machines|arm64|sanitizers" >&2; exit 2 ;;
+  *) echo "usage: $0 [--list] build|release|test|lint|bench|mrmpi|postgres|patroni|machines|arm64|sanitizers" >&2; exit 2 ;;
 esac
 [ $list = 0 ] || { printf '%s\n' "${wanted[@]}"; exit 0; }
+case $1 in build | release | test | bench | arm64 | sanitizers) "$(dirname "$0")/check-toolchain.sh" ;; esac
 system=$(sed -nE 's/^(ID|VERSION_ID)="?([^"]*)"?$/\2/p' /etc/os-release 2>/dev/null | sort -r | xargs) || true
 if [ "$system" != "debian 12" ] && [ "$system" != "debian 13" ]; then
   cat >&2 <<END
 $0: nothing is installed on this system (${system:-unknown}), only on Debian 12 and 13. kvd needs:
-  tools      clang 19 or g++ 12 or later, CMake 3.25 or later, Ninja, protoc with gRPC's C++ plugin
+  tools      GCC 16, CMake 4.4, Node.js 26, or later versions; Ninja, protoc with gRPC's C++ plugin
   libraries  gRPC 1.51, Protobuf 3.21, Abseil 20220623, RocksDB 7.8, OpenSSL 3, prometheus-cpp 1.0, or later versions;
              Boost 1.74 (headers), bzip2, CLI11, Expat, ISA-L, libcurl 7.88, libedit, libpg_query 15, Lua 5.4 (static),
              LZ4, nlohmann-json, RE2, simdjson, spdlog, xxHash, xz, zlib, zstd, and static glibc and libstdc++;
              jemalloc and gperftools are optional
-  console    optional: run "npm ci" in server/console/web
 Debian's names for "$1": ${wanted[*]}
 END
   exit 0

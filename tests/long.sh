@@ -97,7 +97,7 @@ step_go() {
   KVD_FAULT_ROUNDS=10 /usr/bin/python3 -B -m pytest tests/go/go_faults_test.py && tests/go/debian13.sh &&
     tests/go/fresh_module.sh
 }
-step_tuples() { deploy/install-packages.sh node && tests/python/tuple_differential.sh; }
+step_tuples() { tests/python/tuple_differential.sh; }
 step_sql() {
   tests/sql/differential.py --first "$seed" --seeds "$(part 40)" &&
     tests/sql/differential.py --first $((seed + 40)) --seeds 2 --queries 200 --constants 0 --stores 3 &&
@@ -172,7 +172,7 @@ step_differential() {
 }
 step_robustness() { tests/etcd/run.sh robustness --first "$seed" --seeds "$(part 10)" --rounds 4; }
 step_clients() {
-  deploy/install-packages.sh node && tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check &&
+  tests/etcd/run.sh node_client && tests/etcd/run.sh etcdctl_check &&
     KVD_TEST_LONG=1 tests/etcd/run.sh python_client
 }
 step_patroni() { deploy/install-packages.sh patroni && tests/etcd/run.sh patroni; }

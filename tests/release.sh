@@ -24,7 +24,7 @@ tree_hash() (
 list_checks() {
   echo run
   tests/lint.sh --list | sed 's/^/lint:/' || return
-  printf 'sanitizers:%s\n' asan stores tsan gcc
+  printf 'sanitizers:%s\n' asan stores tsan clang
   tests/long.sh --list | sed 's/^/long:/'
 }
 

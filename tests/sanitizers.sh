@@ -2,13 +2,13 @@
 # Runs the sanitizers, fuzzing and other builds. All steps except quick, or those named; a step that fails is named, and the
 # others still run.
 #
-#   tests/sanitizers.sh [quick] [asan] [stores] [tsan] [gcc] [fuzz] [coverage]
+#   tests/sanitizers.sh [quick] [asan] [stores] [tsan] [clang] [fuzz] [coverage]
 #
 #   quick     the tests in tests/sanitized_tests.txt, with real stores among them, under ASan and UBSan
 #   asan      unit and simulation tests under ASan and UBSan, 60 simulator seeds
 #   stores    the model test for MODEL_MINUTES (10) minutes, on real stores under ASan and UBSan
 #   tsan      those that use no gRPC (which is not instrumented) under TSan, 30 simulator seeds
-#   gcc       everything built by gcc, which compiles the release's packages; warnings are errors
+#   clang     everything built by clang, which also analyses the use of locks; warnings are errors
 #   fuzz      every fuzz target for FUZZ_SECONDS (10) seconds
 #   coverage  the line coverage of the tests, and the folders and files with the most lines that they do not reach
 set -uo pipefail
@@ -50,8 +50,8 @@ step_tsan() {
       run_ctest .build/tsan -L unit -LE grpc
 }
 
-step_gcc() {
-  configure gcc && cmake --build --preset gcc
+step_clang() {
+  configure clang && cmake --build --preset clang
 }
 
 step_fuzz() {
@@ -69,4 +69,4 @@ step_coverage() {
   tests/tools/line_coverage.py $build && return $status
 }
 
-run_steps sanitizers "asan stores tsan gcc fuzz coverage" "$@"
+run_steps sanitizers "asan stores tsan clang fuzz coverage" "$@"

@@ -4,23 +4,23 @@ target_compile_options(kvd_options INTERFACE -Wall -Wextra -Wno-missing-field-in
 # Messages that name a source file then don't depend on where it was compiled. ccache makes the paths relative.
 file(RELATIVE_PATH SOURCE_FROM_BUILD ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/)
 target_compile_options(kvd_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${SOURCE_FROM_BUILD}=)
+# Debian's Abseil includes <ciso646>, in which libstdc++ has a #warning.
+add_compile_options(-Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # False alarms of gcc 12 on std::string concatenation (GCC bug 105651).
-  target_compile_options(kvd_options INTERFACE -Wno-restrict)
+  # False alarms of gcc 16 in the destructors of vectors that were made from initializer lists.
+  target_compile_options(kvd_options INTERFACE -Wno-free-nonheap-object)
   # The files of a unit are included, so gcc takes their unnamed namespaces for those of a header.
   target_compile_options(kvd_options INTERFACE -Wno-subobject-linkage)
 endif()
+# Symbol files are found by the build ID, which not every compiler requests by default.
+add_link_options(LINKER:--build-id)
 if(KVD_WERROR)
   target_compile_options(kvd_options INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(kvd_options INTERFACE -Wthread-safety)
-  # False alarms of clang 19 within std::stable_sort of libstdc++ 12.
-  target_compile_options(kvd_options INTERFACE -Wno-deprecated-declarations)
   # Since version 18, clang gives some templates other symbols than gcc, which has compiled the system's libraries.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
-    add_compile_options(-fclang-abi-compat=17)
-  endif()
+  add_compile_options(-fclang-abi-compat=17)
 endif()
 if(KVD_SANITIZE)
   target_compile_options(kvd_options INTERFACE -fsanitize=${KVD_SANITIZE} -fno-omit-frame-pointer)

@@ -2,7 +2,7 @@
 # every build, and rewrites only the files whose contents change.
 #
 #   cmake -DSOURCE=... -DBUILD=... -P write_units.cmake
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # The files that differ from the last commit. A tree without git history has none.
 set(EDITED)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Cross-compiles kvd for arm64 against Debian's libraries, in .build/arm64. Under qemu-user it then runs the unit tests, and a
-# put, a get and a built-in job. Needs root, and a free port in $PORT.
+# Cross-compiles kvd for arm64 against Debian 13's libraries, in .build/arm64. Under qemu-user it then runs the unit tests, and
+# a put, a get and a built-in job. Needs root, and a free port in $PORT.
 #
 # Not run: tests that start worker processes or install a seccomp filter, which qemu-user does not support; tests with several
 # stores; and the long runs of the simulator.
@@ -13,8 +13,7 @@ if [ ! -e "$sysroot/done" ]; then
   rm -rf "$sysroot"
   mkdir -p "$sysroot"
   libraries=$(deploy/install-packages.sh --list test | grep -e '-dev$' | grep -ve ^golang -e ^dpkg | paste -sd ,)
-  mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,libc6-dev,libstdc++6" \
-    "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$sysroot"
+  mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,libstdc++-14-dev" trixie "$sysroot"
   # Absolute links would lead to this machine's libraries.
   find "$sysroot"/usr/lib -type l -lname '/*' -printf '%l %p\n' |
     while read -r target link; do ln -sfn "$sysroot$target" "$link"; done

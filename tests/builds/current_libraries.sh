@@ -8,7 +8,7 @@ command -v micromamba >/dev/null || { echo "$0: skipped: micromamba is not on th
 deploy/install-packages.sh test
 prefix=${KVD_CONDA_PREFIX:-$PWD/.build/conda-libraries}
 if [ ! -e "$prefix/include/boost/beast.hpp" ] || [ ! -e "$prefix/include/expat.h" ] || [ ! -e "$prefix/lib/liblua5.4.a" ]; then
-  micromamba create -qy -p "$prefix" -c conda-forge cxx-compiler cmake ninja pkg-config libgrpc libprotobuf libabseil rocksdb \
+  micromamba create -qy -p "$prefix" -c conda-forge 'gxx>=16' 'cmake>=4.4' ninja pkg-config libgrpc libprotobuf libabseil rocksdb \
     prometheus-cpp cli11 spdlog isa-l libedit zstd lz4-c xxhash simdjson snappy bzip2 zlib openssl re2 c-ares jemalloc gflags xz \
     nlohmann_json gtest gmock benchmark libcurl expat libboost-headers
   # conda-forge has no static Lua. It is a C library without dependencies, so Debian's fits.

@@ -8,7 +8,8 @@ import tempfile
 from stores import SOURCE, run, until
 
 BASE = SOURCE / ".build/debian-root"
-ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"]
+ENVIRONMENT = ["PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root",
+               "DEBIAN_FRONTEND=noninteractive"]
 
 
 def make_base(packages):

@@ -12,7 +12,7 @@ STORES = ["kvd1", "kvd2", "kvd3"]
 ADDRESSES = {name: f"10.74.80.{n}" for n, name in enumerate([*STORES, "solo", "operator"], 1)}
 HOSTS = "".join(f"{address} {name} kvd-{n}.kvd.default.svc\n"
                 for n, (name, address) in enumerate(ADDRESSES.items()))
-TOOLS = ["g++", "cmake", "make", "kubernetes-client"]
+TOOLS = ["binutils", "libc6-dev", "make", "kubernetes-client"]
 # In this order: each page continues with the cluster that the previous one has left.
 PAGES = ["cluster", "tls", "users", "local-backups", "recovery", "upgrade"]
 BLOCK = re.compile(r"^```shell\n# on (.*)\n((?:.*\n)+?)```", re.MULTILINE)
@@ -59,6 +59,7 @@ def follow_manual(machines):
 
 def use_and_purge(machines):
     shutil.copytree(SOURCE / "client/examples/cpp", machines.home / "solo/root/example")
+    run(SOURCE / "tests/tools/copy_toolchain.sh", machines.home / "solo")
     machines.shell("solo", f"""
         systemd-analyze verify kvd.service
         systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/kvd.service

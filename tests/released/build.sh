@@ -21,7 +21,8 @@ git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "$0: this clone has no 
 cd "$home/source"
 git -c advice.detachedHead=false checkout --quiet "$commit"
 deploy/install-packages.sh build
-cmake --preset release >/dev/null
+# These versions were written for Debian's own compiler, which their script has installed.
+CXX=/usr/bin/g++ cmake --preset release >/dev/null
 cmake --build .build/release --target kvd kvctl kvd-worker kvd_client_shared
 for program in .build/release/bin/{kvd,kvctl,kvd-worker} "$(find .build/release -name libkvd_client.so.0 -print -quit)"; do
   xz -1 -c "$program" >"$home/unpacked/${program##*/}.xz"

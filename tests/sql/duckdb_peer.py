@@ -12,7 +12,6 @@ def install():
     """Returns the start of a command. Its arguments are a directory, 0 and the statements."""
     home = BIN.parent / "duckdb"
     if not (home / "node_modules/@duckdb/node-api").exists():
-        run(SOURCE / "deploy/install-packages.sh", "node")
         run("npm", "install", "--no-audit", "--no-fund", "--prefix", home, "@duckdb/node-api")
     return ["env", f"NODE_PATH={home}/node_modules", "node",
             os.fspath(SOURCE / "tests/bench/mapreduce/duckdb_query.cjs")]

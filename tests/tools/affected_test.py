@@ -11,7 +11,7 @@ from registered import SOURCE
 PROJECT = {
     ".gitignore": "/build/",
     "CMakeLists.txt": """
-        cmake_minimum_required(VERSION 3.25)
+        cmake_minimum_required(VERSION 4.4)
         project(small CXX)
         set(KVD_UNITY ON)
         set(KVD_UNIT_FILES_MAX 10)

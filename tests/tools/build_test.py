@@ -47,7 +47,7 @@ class Build(unittest.TestCase):
 
     def test_an_edited_file_is_compiled_alone(self):
         (self.home / "CMakeLists.txt").write_text(f"""
-            cmake_minimum_required(VERSION 3.25)
+            cmake_minimum_required(VERSION 4.4)
             project(small CXX)
             set(KVD_UNITY ON)
             set(KVD_UNIT_FILES_MAX 10)

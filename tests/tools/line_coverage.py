@@ -20,13 +20,13 @@ ROWS = 25
 
 def export(build: pathlib.Path) -> pathlib.Path:
     profile, counts = build / "coverage.profdata", build / "coverage.info"
-    subprocess.run(["llvm-profdata-19", "merge", "--failure-mode=all", "-o", profile,
+    subprocess.run(["llvm-profdata-22", "merge", "--failure-mode=all", "-o", profile,
                     *build.glob("profiles/*.profraw")], check=True)
     # Test programs contain the instances of templates and the inline functions that only they use.
     programs = [f"--object={file}" for pattern in ("bin/*", "client/*.so", "tests/**/*_tests")
                 for file in build.glob(pattern) if file.is_file()]
     with counts.open("w") as output:
-        subprocess.run(["llvm-cov-19", "export", "--format=lcov", "--skip-functions",
+        subprocess.run(["llvm-cov-22", "export", "--format=lcov", "--skip-functions",
                         f"--instr-profile={profile}", build / "bin/kvd", *programs],
                        stdout=output, check=True)
     return counts

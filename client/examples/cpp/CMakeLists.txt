@@ -1,6 +1,6 @@
 # A project of its own: what a user of the installed kvd writes.
 #   cmake -S client/examples/cpp -B /tmp/example -DCMAKE_PREFIX_PATH=PREFIX && cmake --build /tmp/example
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(kvd_example LANGUAGES CXX)
 find_package(kvd REQUIRED)
 add_executable(example main.cc)

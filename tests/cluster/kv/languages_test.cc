@@ -121,16 +121,14 @@ TEST(Languages, PythonTransactionsAndWatches) {
 }
 
 TEST(Languages, Node) {
-  if (Shell("command -v node npm").exit_code != 0)
-    GTEST_SKIP() << "node or npm is missing: deploy/install-packages.sh node";
   // Kept from run to run.
   std::string directory = BuildPath("node");
-  Finished installed = Shell(
-      absl::StrCat(
-          "mkdir -p ", directory, " && cd ", directory, " && cp ", kSource,
-          "/client/examples/node/counter.mjs . && { [ -d node_modules/protobufjs ] || "
-          "npm install --no-audit --no-fund @grpc/grpc-js@1 @grpc/proto-loader protobufjs@7; }"),
-      120);
+  Finished installed =
+      Shell(absl::StrCat(
+                "mkdir -p ", directory, " && cd ", directory, " && cp ", kSource,
+                "/client/examples/node/counter.mjs . && { [ -d node_modules/protobufjs ] || "
+                "npm install --no-audit --no-fund @grpc/grpc-js @grpc/proto-loader protobufjs; }"),
+            120);
   if (installed.exit_code != 0)
     GTEST_SKIP() << "npm can't install what the program needs: " << installed.output;
   ExpectToCount(

@@ -1,5 +1,5 @@
 # A program that uses the installed client library and messages that it generates from the installed protocol.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(kvd_both LANGUAGES CXX)
 find_package(kvd REQUIRED COMPONENTS static)
 find_program(GRPC_PLUGIN grpc_cpp_plugin REQUIRED)

@@ -1,5 +1,5 @@
 # Takes the SDK from the git repository KVD_URL, as docs/guides/cpp.md shows.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fetched CXX)
 add_executable(app ../../../client/examples/cpp/main.cc)
 
