@@ -35,7 +35,8 @@ def role(name):
 
 
 def keys(name):
-    return {"aws_access_key_id": name, "aws_secret_access_key": "secret"}
+    """The name of a profile may have a space, but the ID of a key may not."""
+    return {"aws_access_key_id": name.replace(" ", "-"), "aws_secret_access_key": "secret"}
 
 
 def generate(chance, home):
