@@ -13,6 +13,8 @@ ADDRESSES = {name: f"10.74.80.{n}" for n, name in enumerate([*STORES, "solo", "o
 HOSTS = "".join(f"{address} {name} kvd-{n}.kvd.default.svc\n"
                 for n, (name, address) in enumerate(ADDRESSES.items()))
 TOOLS = ["binutils", "libc6-dev", "make", "kubernetes-client"]
+# apt also installs this recommendation of the package kvd.
+PROFILER = "libgoogle-perftools4"
 # In this order: each page continues with the cluster that the previous one has left.
 PAGES = ["cluster", "tls", "users", "local-backups", "recovery", "upgrade"]
 BLOCK = re.compile(r"^```shell\n# on (.*)\n((?:.*\n)+?)```", re.MULTILINE)
@@ -23,8 +25,8 @@ def set_up(machines):
     run("cpack", "-B", packages, cwd=BIN.parent)
     run("cpack", "-B", packages / "new", "-R", "99", cwd=BIN.parent)
     run(SOURCE / "deploy/build-archive.sh", BIN.parent, packages)
-    make_base(TOOLS + [run("dpkg-deb", "-f", file, "Depends").strip()
-                       for file in packages.glob("*.deb")])
+    make_base([*TOOLS, PROFILER, *(run("dpkg-deb", "-f", file, "Depends").strip()
+                                   for file in packages.glob("*.deb"))])
     for name, address in ADDRESSES.items():
         machines.boot(name, address, HOSTS)
         shutil.copytree(packages, machines.home / name / "root", dirs_exist_ok=True,
