@@ -10,8 +10,8 @@ minimal_debian trixie "$root"
 cp -L /etc/hosts /etc/resolv.conf "$root/etc"
 tests/tools/copy_toolchain.sh "$root"
 # npm reaches its registry as it does on this machine.
-cp --parents /etc/ssl/certs/ca-certificates.crt "$root"
-printf 'registry=%s\ncafile=/etc/ssl/certs/ca-certificates.crt\n' "$(npm config get registry)" >"$root/root/.npmrc"
+install -D -m 644 -t "$root/root" /etc/ssl/certs/ca-certificates.crt
+printf 'registry=%s\ncafile=/root/ca-certificates.crt\n' "$(npm config get registry)" >"$root/root/.npmrc"
 mkdir -p "$root/src"
 git ls-files -z | tar -c --null -T - | tar -x -C "$root/src"
 # The mounts and the processes end with the command. A root that is a mount point lets the tests make namespaces.
