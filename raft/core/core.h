@@ -237,6 +237,8 @@ class Core {
   // The damaged entry of which every other voter has said that it can't give it, though it may have
   // been committed: nothing but an operator's decision can help.
   std::optional<Index> Unrepairable() const;
+  // The store of a replica that a configuration among the suspect entries names, or none.
+  StoreId StoreOfPossibleMember(ReplicaId replica) const;
   bool transferring() const { return static_cast<bool>(transfer_target_); }
   const std::map<ReplicaId, Progress>& progress() const { return progress_; }
   // Of the latest election that this replica started.
@@ -438,6 +440,9 @@ class Core {
   size_t repair_turn_ = 0;
   std::set<ReplicaId>
       acquaintances_;  // wrote meanwhile: the damaged part may hold who the members are
+  // The members of the configurations among the suspects. They may have the only other copy.
+  std::map<ReplicaId, StoreId> possible_members_;
+
   std::map<ReplicaId, RepairAnswer> repair_answers_;  // of the highest damaged entry
   bool repair_by_snapshot_ = false;                   // somebody compacted what is damaged here
   // The leader's own log, from the own log's start on, while it turns out that the leader lacks

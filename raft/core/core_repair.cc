@@ -15,9 +15,21 @@ void Core::TakeDamage(const InitialState& initial) {
     if (entry->type == EntryType::kDamaged) damaged_.insert(entry->index);
   }
   for (const Suspect& suspect : initial.suspects) {
-    if (damaged_.contains(suspect.entry->index)) suspects_[suspect.entry->index] = suspect;
+    if (!damaged_.contains(suspect.entry->index)) continue;
+    suspects_[suspect.entry->index] = suspect;
+    Configuration configuration;
+    if (suspect.entry->type != EntryType::kConfiguration ||
+        !Configuration::Decode(suspect.entry->data, &configuration)) {
+      continue;
+    }
+    for (const Member& m : configuration.Members()) possible_members_[m.replica] = m.store;
   }
   if (NeedsRepair()) KVD_CHECK(log_.TermAt(*damaged_.rbegin()).has_value());
+}
+
+StoreId Core::StoreOfPossibleMember(ReplicaId replica) const {
+  auto it = possible_members_.find(replica);
+  return it == possible_members_.end() ? StoreId() : it->second;
 }
 
 void Core::AskForRepair(ReplicaId to) {
@@ -35,6 +47,7 @@ void Core::AskNextForRepair() {
   if (leader_ && repair_turn_ % 2 == 0) return AskForRepair(leader_);
   std::set<ReplicaId> others = acquaintances_;
   for (const Member& m : configuration().Members()) others.insert(m.replica);
+  for (const auto& [replica, store] : possible_members_) others.insert(replica);
   others.erase(id_);
   if (others.empty()) return;
   AskForRepair(
@@ -192,6 +205,7 @@ void Core::OnMended() {
   replacement_.clear();
   if (NeedsRepair()) return;
   acquaintances_.clear();
+  possible_members_.clear();
   RebuildConfigurations();
 }
 

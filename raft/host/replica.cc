@@ -123,6 +123,7 @@ void Replica::OnMessage(const Message& m) {
 void Replica::Queue(Message message) {
   if (catch_up_.DelaysReply(message)) return;
   StoreId to = core().configuration().StoreOf(message.to);
+  if (!to) to = core().StoreOfPossibleMember(message.to);
   // A replica outside the own, perhaps outdated or empty, configuration still gets its answer.
   if (!to) {
     auto it = correspondents_.find(message.to);

@@ -102,6 +102,29 @@ TEST_F(RepairTest, EachGivesWhatTheOtherLacks) {
   EXPECT_TRUE(cluster_.core(one).IsLeader() || cluster_.core(two).IsLeader());
 }
 
+// Only the damaged parts of their logs say that the old leader and the new voter are both members.
+TEST_F(RepairTest, MembersThatOnlySuspectsNameAreAskedToo) {
+  cluster_.AddNode(4);
+  MembershipChange add, promote;
+  add.add_learners = {{ReplicaId(4), StoreId(4)}};
+  promote.promote = {ReplicaId(4)};
+  for (const MembershipChange& change : {add, promote}) {
+    ASSERT_TRUE(cluster_.core(leader_).ChangeMembership(cluster_.now(), change).ok());
+    cluster_.Elapse(milliseconds(500));
+  }
+  cluster_.Isolate(Other(1));
+  cluster_.Isolate(Other(2));
+  Index first = Write("a");
+  Index second = Write("b");
+  cluster_.Stop(leader_);
+  DamageAndRestart(4, first);
+  DamageAndRestart(leader_, second);
+  cluster_.Heal();
+  cluster_.Elapse(std::chrono::seconds(10));
+  EXPECT_FALSE(cluster_.core(4).NeedsRepair());
+  EXPECT_FALSE(cluster_.core(leader_).NeedsRepair());
+}
+
 TEST_F(RepairTest, IfNobodyHasItTheyWaitAndSaySo) {
   cluster_.Isolate(Other(2));
   Index index = Write("committed by two");
