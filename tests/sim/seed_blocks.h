@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -43,6 +44,9 @@ inline uint64_t RunBlock(uint64_t first, uint64_t count, const std::function<voi
   close(pipe_ends[0]);
   int status = 0;
   waitpid(child, &status, 0);
+  // A failed check has printed its cause before it aborted.
+  if (WIFSIGNALED(status) && WTERMSIG(status) != SIGABRT)
+    std::fprintf(stderr, "the run ended with signal %d\n", WTERMSIG(status));
   return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : seed;
 }
 

@@ -189,6 +189,7 @@ void Cluster::DamageAState() {
 
 // All hold all of it: one of three is enough to rebuild two, one after the other.
 void Cluster::DamageTwoStates() {
+  if (Leader() == nullptr) return;
   std::vector<raft::Member> voters = Leader()->core().configuration().voters;
   if (voters.size() < 3) return;
   // What decayed before and is dead by now is in nobody's hash, but in a snapshot.

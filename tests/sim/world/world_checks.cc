@@ -126,6 +126,13 @@ std::string World::Describe() {
                       raft::ToString(core.role()), " term ", core.term().value(), " applied ",
                       core.applied_index().value(), " of ", core.log().last_index().value(), " ",
                       core.configuration().ToString());
+      absl::StrAppend(&text, " commit ", core.commit_index().value(),
+                      core.NeedsState() ? " needs state" : "",
+                      core.NeedsRepair() ? " repairs" : "");
+      for (const auto& [peer, progress] : core.progress()) {
+        absl::StrAppend(&text, " -> ", peer.value(), " ", ToString(progress.state()), " ",
+                        progress.match().value(), "..", progress.next().value());
+      }
       if (core.IsLeader() && !local.group->ready()) absl::StrAppend(&text, " is not ready");
       if (local.group->installing()) absl::StrAppend(&text, " takes a state in");
       if (HasRowLayers(*local.group)) absl::StrAppend(&text, " has layers of rows");
