@@ -65,7 +65,7 @@ class Space(unittest.TestCase):
         with open(disk / "ballast", "wb", buffering=0) as ballast:
             def is_purged_on_a_low_disk():
                 if metric(cluster, 1, "kvd_disk_state") == 0:
-                    ballast.write(bytes(MIB if shutil.disk_usage(disk).free > 56 * MIB else 0))
+                    ballast.write(bytes(max(0, shutil.disk_usage(disk).free - 60 * MIB)))
                 return metric(cluster, 1, "kvd_range_tombstones") == 0
             until(is_purged_on_a_low_disk)
             ballast.truncate(0)
