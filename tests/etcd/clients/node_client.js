@@ -84,5 +84,5 @@ test('members', async () => {
   const { members } = await one.cluster.memberList({});
   assert.deepEqual(members.flatMap(member => member.clientURLs).sort(),
     hosts.map(host => `http://${host}`).sort());
-  assert.match((await one.maintenance.status()).version, /^3\.4\./);
+  assert.match((await one.maintenance.status()).version, /^3\.5\./);
 });
