@@ -22,11 +22,21 @@ bool StoreCopies::Admit(StoreId store, uint64_t count_at_start, uint64_t life, M
   return true;
 }
 
-bool StoreCopies::HoldsBack() {
-  if (on_held_ == nullptr) return false;
+void StoreCopies::Confirm(std::set<StoreId> silent) {
+  // A store that was released stays so.
+  if (held_) std::erase_if(silent, [this](StoreId store) { return !held_->contains(store); });
+  held_ = std::move(silent);
+  if (!held_->empty()) return;
+  on_held_ = nullptr;
+  held_.reset();
+}
+
+bool StoreCopies::HoldsBack(StoreId from) {
+  auto holds = [&] { return on_held_ != nullptr && (!held_ || held_->contains(from)); };
+  if (!holds()) return false;
   std::function<void()> on_held = on_held_;  // it may end the hold
   on_held();
-  return on_held_ != nullptr;
+  return holds();
 }
 
 void StoreCopies::Raise(StoreId store, uint64_t log_count) {

@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "proto/foundation/base/ids.h"
@@ -42,8 +44,9 @@ class StoreCopies {
   // at its next start it could no longer be told: until Confirm it takes nothing in. `on_held` is
   // called at each message that is held back.
   void Hold(std::function<void()> on_held) { on_held_ = std::move(on_held); }
-  void Confirm() { on_held_ = nullptr; }
-  bool HoldsBack();
+  // The stores in `silent` have not said what they know, so their messages are still held back.
+  void Confirm(std::set<StoreId> silent = {});
+  bool HoldsBack(StoreId from);
 
   // An admitted process tells how many syncs there are by now.
   void Raise(StoreId store, uint64_t log_count);
@@ -67,6 +70,7 @@ class StoreCopies {
   };
   std::map<StoreId, Known> known_;
   std::function<void()> on_held_;
+  std::optional<std::set<StoreId>> held_;  // the stores that the hold applies to; unset: all
 };
 
 }  // namespace kvd::raft

@@ -40,11 +40,15 @@ void StoreStanding::HoldUntilKnown() {
   if (node_.options.life == 0 || node_.options.count_at_start == 0 || !others) return;
   held_until_ = node_.loop->Now() + kHeldMax;
   copies_.Hold([this] {
-    if (node_.loop->Now() >= held_until_) return copies_.Confirm();
+    if (node_.loop->Now() >= held_until_) return Confirm({});
     if (node_.loop->Now() < next_hasty_standing_) return;
     next_hasty_standing_ = node_.loop->Now() + kHastyInterval;
     node_.loop->Post(node_.lifetime.Bind([this] { AskStanding(); }));
   });
+}
+
+void StoreStanding::Confirm(const std::set<StoreId>& silent) {
+  if (behind_since_ == kLongAgo) copies_.Confirm(silent);
 }
 
 // Whether what the sender says counts.
@@ -101,21 +105,23 @@ void StoreStanding::AskStanding(size_t most) {
     standing_after_ = next->first;
     if (next->first == node_.options.store || next->second.gone) continue;
     ++round->asked;
+    round->silent.insert(next->first);
     wire::StoreRequest request;
     request.mutable_standing()->set_store_id(node_.options.store.value());
-    node_.caller->ToStore(next->first, std::move(request), kStandingInterval,
-                          [this, round](const absl::StatusOr<wire::StoreResponse>& answer) {
-                            ++round->ended;
-                            TakeStanding(*round, answer);
-                          });
+    node_.caller->ToStore(
+        next->first, std::move(request), kStandingInterval,
+        [this, round, from = next->first](const absl::StatusOr<wire::StoreResponse>& answer) {
+          ++round->ended;
+          TakeStanding(*round, from, answer);
+        });
   }
 }
 
-void StoreStanding::TakeStanding(StandingRound& round,
+void StoreStanding::TakeStanding(StandingRound& round, StoreId from,
                                  const absl::StatusOr<wire::StoreResponse>& answer) {
   if (answer.ok()) {
     const wire::StandingResponse& standing = answer->standing();
-    ++round.answered;
+    round.silent.erase(from);
     round.refused = round.refused || standing.log_count() > node_.options.count_at_start ||
                     (standing.life() != 0 && standing.life() != node_.options.life);
     HearOfItself(standing.log_count(), standing.life());
@@ -124,7 +130,8 @@ void StoreStanding::TakeStanding(StandingRound& round,
       ReasonOf(answer.status()) == ErrorReason::kNone) {
     NoteRemoved();
   }
-  if (round.ended == round.asked && round.answered > 0 && !round.refused) copies_.Confirm();
+  if (round.ended == round.asked && round.silent.size() < round.asked && !round.refused)
+    Confirm(round.silent);
 }
 
 void StoreStanding::NoteRemoved() {

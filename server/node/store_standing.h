@@ -3,6 +3,8 @@
 // process of the store (raft/transport/store_copies.h). Lives on the store's loop.
 #pragma once
 
+#include <set>
+
 #include "raft/transport/store_copies.h"
 #include "server/node/node_context.h"
 
@@ -29,16 +31,20 @@ class StoreStanding {
  private:
   // Stores that were asked at one time what they know of this one.
   struct StandingRound {
-    size_t asked = 0, ended = 0, answered = 0;
-    bool refused = false;  // one knows of later data, or of another process
+    size_t asked = 0, ended = 0;
+    std::set<StoreId> silent;  // asked, and have not answered
+    bool refused = false;      // one knows of later data, or of another process
   };
 
   void HoldUntilKnown();
+  // Ends the hold, except for `silent`, unless a store has ever told of later data.
+  void Confirm(const std::set<StoreId>& silent);
   void AskSeeds();
   // Asks some stores, each time others, whether this one and its process count.
   static constexpr size_t kStandingAsked = 16;
   void AskStanding(size_t most = kStandingAsked);
-  void TakeStanding(StandingRound& round, const absl::StatusOr<wire::StoreResponse>& answer);
+  void TakeStanding(StandingRound& round, StoreId from,
+                    const absl::StatusOr<wire::StoreResponse>& answer);
 
   const NodeContext& node_;
   raft::StoreCopies copies_;

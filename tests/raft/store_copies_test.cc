@@ -91,16 +91,27 @@ TEST_F(StoreCopiesTest, LateMessagesOfAProcessThatHasEndedAreNoSecondOne) {
 }
 
 TEST_F(StoreCopiesTest, NothingIsTakenInWhileThisProcessMayBeOnAnOldCopy) {
-  EXPECT_FALSE(copies_.HoldsBack());
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(2)));
   int held = 0;
   copies_.Hold([&] { ++held; });
-  EXPECT_TRUE(copies_.HoldsBack());
+  EXPECT_TRUE(copies_.HoldsBack(StoreId(2)));
   EXPECT_EQ(held, 1);
   EXPECT_TRUE(Admit(100, kFirst)) << "others are told the truth meanwhile";
   copies_.Confirm();
-  EXPECT_FALSE(copies_.HoldsBack());
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(2)));
   copies_.Hold([&] { copies_.Confirm(); });
-  EXPECT_FALSE(copies_.HoldsBack());
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(2)));
+}
+
+TEST_F(StoreCopiesTest, AStoreThatHasNotAnsweredIsStillHeldBack) {
+  copies_.Hold([] {});
+  copies_.Confirm({StoreId(2)});
+  EXPECT_TRUE(copies_.HoldsBack(StoreId(2)));
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(3)));
+  copies_.Confirm({StoreId(2), StoreId(3)});
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(3)));
+  copies_.Confirm({StoreId(3)});
+  EXPECT_FALSE(copies_.HoldsBack(StoreId(2)));
 }
 
 }  // namespace

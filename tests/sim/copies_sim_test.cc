@@ -38,6 +38,48 @@ WorldOptions CalmByHand() {
   return options;
 }
 
+class OldCopyOfStore3 : public testing::Test {
+ protected:
+  void SetUp() override {
+    world_.StartClients(2);
+    world_.Settle();
+    NodeStore::Copy yesterday = store().TakeCopy();
+    world_.Elapse(std::chrono::seconds(10));
+    store().PutBack(yesterday);
+    world_.Elapse(std::chrono::seconds(3));
+  }
+  NodeStore& store() { return world_.store(3); }
+  // Store 1 does not hear the copy, and store 2 knows nothing against it.
+  void SilenceObjections() {
+    world_.network().Cut(3, 1);
+    world_.store(2).node().copies()->Remember({{StoreId(3), {}}});
+  }
+  bool HoldsBack(uint64_t from) {
+    RunsLoop on_its_loop(store().process().loop.get());
+    return store().node().copies()->HoldsBack(StoreId(from));
+  }
+
+  World world_{Calm()};
+};
+
+TEST_F(OldCopyOfStore3, TakesNothingFromAPeerThatHasNotAnswered) {
+  SilenceObjections();
+  store().Start();
+  EXPECT_TRUE(world_.Await([&] { return !HoldsBack(2); }, std::chrono::seconds(5)));
+  EXPECT_TRUE(HoldsBack(1));
+}
+
+TEST_F(OldCopyOfStore3, TakesNothingOnceItHasHeardOfLaterData) {
+  store().Start();
+  world_.Elapse(std::chrono::seconds(1));
+  SilenceObjections();
+  world_.Elapse(std::chrono::seconds(20));
+  EXPECT_TRUE(HoldsBack(1));
+  EXPECT_TRUE(HoldsBack(2));
+  world_.network().MendAll();
+  EXPECT_TRUE(world_.Await([&] { return store().lost(); }));
+}
+
 // The controller disowns a store's replica of a group.
 class SetAside : public testing::Test {
  protected:

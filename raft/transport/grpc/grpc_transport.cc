@@ -212,7 +212,7 @@ std::string GrpcTransport::Take(Peer& peer, pb::MessageBatch* batch) {
   if (!Admits(peer.store, peer.who)) return "";
   TakeCounts(peer.store, peer.who, *batch);
   NoteAnswer(peer);
-  if (HoldsBack()) return "";
+  if (HoldsBack(peer.store)) return "";
   return HandOver(peer.store, batch, handler_);
 }
 

@@ -83,7 +83,7 @@ class GrpcTransport : public Transport {
   // Whether what a store's process says counts, by how it has greeted.
   bool Admits(StoreId store, const internal::v1::Who& who) const;
   // Whether messages are dropped, until other stores have said that this one is no old copy.
-  bool HoldsBack() const { return copies_ != nullptr && copies_->HoldsBack(); }
+  bool HoldsBack(StoreId from) const { return copies_ != nullptr && copies_->HoldsBack(from); }
   // Takes in what an admitted batch tells beside its messages.
   void TakeCounts(StoreId store, const internal::v1::Who& who,
                   const internal::v1::MessageBatch& batch) const;

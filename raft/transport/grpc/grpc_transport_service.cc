@@ -104,7 +104,7 @@ class GrpcTransportService::IncomingLink : public MessageLink {
     if (batch->hello().has_who()) who_ = batch->hello().who();
     if (!owner_->transport_->Admits(from_, who_)) return "";
     owner_->transport_->TakeCounts(from_, who_, *batch);
-    if (owner_->transport_->HoldsBack()) return "";
+    if (owner_->transport_->HoldsBack(from_)) return "";
     return HandOver(from_, batch, owner_->handler_);
   }
   void AddGreeting(Batch* batch) override {
@@ -167,7 +167,7 @@ class GrpcTransportService::IncomingChunks : public CqTag {
     }
     if (greets) from_ = StoreId(chunk_.hello().store_id());
     if (greets && !owner_->transport_->Admits(from_, chunk_.hello().who())) return false;
-    if (owner_->transport_->HoldsBack()) return false;
+    if (owner_->transport_->HoldsBack(from_)) return false;
     SnapshotChunk chunk;
     if (!from_ || !FromWire(&chunk_, &chunk)) return false;
     if (owner_->stopped_ || !owner_->transport_->WhyRefused(from_).empty()) return false;

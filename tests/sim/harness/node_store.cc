@@ -248,7 +248,7 @@ void NodeStore::AnswerNetwork() {
     // Told once, as the connection is made.
     if (greeted->insert(sender.life).second) p.node->NoteAddress(from, sender.address);
     p.node->issued()->Hear(sender.issued);
-    return !copies.HoldsBack();
+    return !copies.HoldsBack(from);
   };
   endpoint.on_ended = [&p, ended](StoreId from, uint64_t life) {
     ended->insert(life);
