@@ -134,9 +134,10 @@ void Cluster::VerifyReplicas() {
   }
 }
 
-// False if it found damage that was done, or if the command has failed.
+// False if it found damage that was done, if there is no leader, or if the command has failed.
 bool Cluster::VerifyOnce() {
   SimStore* leader = Leader();
+  if (leader == nullptr) return false;
   shard::Command command;
   command.kind = shard::CommandKind::kVerify;
   command.verification = scheduler_.random().Next() | 1;
