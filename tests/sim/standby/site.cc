@@ -104,8 +104,11 @@ void Site::Settle(bool verify) {
     const internal::v1::GroupRole& role = world_.Leader()->node().standby()->record().role();
     // The clients of bulk changes wait until their cluster is writable.
     const bool writable = role.mode() == internal::v1::GroupRole::PRIMARY;
+    // No key expires in such a cluster, so its leaders record drifting clocks for ever. A follower
+    // learns of the commit of one such entry with the next one.
+    const uint64_t lag = !writable && world_.clocks_beyond_bound() ? 1 : 0;
     return (bulk_.idle() || !writable) && role.hidden_upto() == 0 && !HidesVersions() &&
-           world_.Settled();
+           world_.Settled(lag);
   };
   KVD_CHECK_MSG(world_.Await(settled, std::chrono::seconds(400)), Describe());
   if (std::ranges::all_of(world_.stores(),

@@ -155,6 +155,7 @@ class World {
   // Nothing is open and the controller wants nothing, groups have leaders and their replicas agree.
   // A follower may be `lag` entries behind its leader.
   bool Settled(uint64_t lag = 0);
+  bool clocks_beyond_bound() const { return clocks_beyond_bound_; }
   void Settle(Duration limit = std::chrono::seconds(120), uint64_t lag = 0);
   // The replicas of each group hash their state at one index, by a replicated command, and get the
   // same. What has decayed unnoticed is found at the latest now, and rebuilt. Requires: Settled.
