@@ -146,7 +146,7 @@ void SequenceWriter::Write(uint64_t seed, std::function<void(uint64_t)> acknowle
       durable = durable_;
     }
     Apply(durable);
-    if (random.Chance(0.02)) FlushAndCut();
+    if (random.Chance(0.02) && applied_ > 0) FlushAndCut();
   }
 }
 
