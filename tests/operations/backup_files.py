@@ -2,10 +2,10 @@
 import contextlib
 import subprocess
 
-from rpc import FACTORY, POOL
+from rpc import CLASS_OF, POOL
 
-Rows = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupRows"))
-Manifest = FACTORY.GetPrototype(POOL.FindMessageTypeByName("kvd.internal.v1.BackupManifest"))
+Rows = CLASS_OF(POOL.FindMessageTypeByName("kvd.internal.v1.BackupRows"))
+Manifest = CLASS_OF(POOL.FindMessageTypeByName("kvd.internal.v1.BackupManifest"))
 
 
 def manifests_in(directory):

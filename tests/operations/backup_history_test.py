@@ -14,10 +14,10 @@ import unittest
 import grpc
 
 from backup_files import data_files_of, edited_manifest, manifests_in
-from rpc import FACTORY, POOL, Caller
+from rpc import CLASS_OF, POOL, Caller
 from stores import BIN, Cluster, run, until
 
-PinRequest, WatchResponse = (FACTORY.GetPrototype(POOL.FindMessageTypeByName(f"kvd.v1.{name}"))
+PinRequest, WatchResponse = (CLASS_OF(POOL.FindMessageTypeByName(f"kvd.v1.{name}"))
                              for name in ("PinRequest", "WatchResponse"))
 
 

@@ -22,7 +22,9 @@ def load_methods():
 
 
 POOL = descriptor_pool.DescriptorPool()
-FACTORY = message_factory.MessageFactory(POOL)
+# Debian's Protobuf has only the method, and current versions have only the function.
+CLASS_OF = (getattr(message_factory, "GetMessageClass", None)
+            or message_factory.MessageFactory(POOL).GetPrototype)
 METHODS = dict(load_methods())
 
 
@@ -47,7 +49,7 @@ class Caller:
     def stream(self, name, requests):
         """The answers to requests, which are dicts. On the wire every call is a stream."""
         path, method = METHODS[name]
-        request, response = (FACTORY.GetPrototype(POOL.FindMessageTypeByName(full[1:]))
+        request, response = (CLASS_OF(POOL.FindMessageTypeByName(full[1:]))
                              for full in (method.input_type, method.output_type))
         call = self.channel.stream_stream(path, request.SerializeToString, response.FromString)
         return call((request(**fields) for fields in requests), metadata=self.metadata,
