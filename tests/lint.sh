@@ -18,7 +18,7 @@ cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
 show_help "${1:-}"
 # A commit of main that has passed the step tidy. Without it, a new machine would check every file.
-tidied=${TIDY_SINCE:-8815eb08}
+tidied=${TIDY_SINCE:-4abaf643}
 build=.build/tests
 
 step_format() {
