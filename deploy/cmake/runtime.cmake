@@ -15,3 +15,14 @@ function(kvd_install_runtime PROGRAM COMPONENT)
   target_link_options(${PROGRAM} PRIVATE "LINKER:-rpath,$ORIGIN/../lib/${PROGRAM}")
   install(FILES ${COPY} DESTINATION lib/${PROGRAM} COMPONENT ${COMPONENT})
 endfunction()
+
+# kvd_use_system_unwinder(): kvd records stacks in signal handlers. The system's libgcc_s finds a frame without a lock. One
+# that was built for a glibc before 2.35, as a compiler's own may be, takes the loader's lock and can deadlock there.
+function(kvd_use_system_unwinder)
+  set(UNWINDER /lib/${CMAKE_LIBRARY_ARCHITECTURE}/libgcc_s.so.1)
+  if(CMAKE_CROSSCOMPILING OR NOT EXISTS ${UNWINDER})
+    return()
+  endif()
+  file(CREATE_LINK ${UNWINDER} ${PROJECT_BINARY_DIR}/lib/kvd/libgcc_s.so.1 SYMBOLIC)
+  install(FILES ${PROJECT_BINARY_DIR}/lib/kvd/libgcc_s.so.1 DESTINATION lib/kvd COMPONENT server)
+endfunction()

@@ -45,6 +45,11 @@ class Build(unittest.TestCase):
         for unit in BUILD.glob("units/*.cc"):
             self.assertIsNone(re.search('^#(include|line 1) "/', unit.read_text(), re.M), unit)
 
+    def test_the_unwinder_of_kvd_takes_no_lock_of_the_loader(self):
+        libraries = self.shell(f"ldd {shlex.quote(str(BUILD))}/bin/kvd")
+        unwinder = re.search(r"libgcc_s\S* => (.*) \(0x", libraries)[1]
+        self.assertNotIn("dl_iterate_phdr", self.shell(f"nm -D {shlex.quote(unwinder)}"))
+
     def test_an_edited_file_is_compiled_alone(self):
         (self.home / "CMakeLists.txt").write_text(f"""
             cmake_minimum_required(VERSION 4.4)
