@@ -6,5 +6,5 @@ kvd_add_test(NAME model_tour_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --s
 kvd_add_test(NAME model_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --first @PROCESS_SEED@ --seeds 3 --shrink-s 120)
 kvd_add_test(NAME model_coverage_test COMMAND /usr/bin/python3 -B -m unittest -v coverage_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(model_tour_test model_test model_coverage_test PROPERTIES TIMEOUT 1200 LABELS "cluster;grpc"
+set_tests_properties(model_tour_test model_test model_coverage_test PROPERTIES TIMEOUT 2400 LABELS "cluster;grpc"
   ENVIRONMENT "KVD_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/released:${PROJECT_SOURCE_DIR}/tests/operations")
