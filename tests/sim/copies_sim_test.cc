@@ -87,7 +87,8 @@ class SetAside : public testing::Test {
     world_.Settle();
     replica_ = groups().ReplicaOf(kGroup);
     ASSERT_TRUE(replica_);
-    EXPECT_EQ(Ask([&](auto done) { groups().Disown(kGroup, replica_, done); }), absl::OkStatus());
+    EXPECT_EQ(Ask([&](const auto& done) { groups().Disown(kGroup, replica_, done); }),
+              absl::OkStatus());
   }
   node::Groups& groups() { return store_.node().groups(); }
   bool IsAside() { return groups().aside().contains(kGroup); }
@@ -121,7 +122,7 @@ TEST_F(SetAside, ADisownedReplicaIsKeptForADay) {
 // A replica that came in the old one's place while the disk still said "aside" was not started next
 // time.
 TEST_F(SetAside, AReplicaInItsPlaceWaitsUntilTheDiskKnows) {
-  auto create = [&](auto done) {
+  auto create = [&](const auto& done) {
     groups().Create(kGroup, ReplicaId(replica_.value() + 100), {}, done);
   };
   auto works = std::exchange(groups().keep_aside, [](const auto&) {
