@@ -557,6 +557,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Store {{ $labels.store }}: The store's temporary credentials for S3 are still valid. When they expire, its backups and restores fail. Correct the cause that the message names; the store tries again by itself."
+          summary: "Store {{ $labels.store }}: The store cannot renew its temporary credentials for S3. Once they have expired, its backups and restores fail. Correct the cause that the message names; the store retries automatically."
           command: "kvctl backup status"
           runbook: "runbook.md#backupcredentialsexpire"

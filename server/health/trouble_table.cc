@@ -292,8 +292,9 @@ constexpr std::array<TroubleInfo, kTroubleKinds> kTable = {{
      "label host.",
      "kvctl store list", "15m", ""},
     {Kind::kBackupCredentialsExpire, "backup-credentials-expire", kWarning, Scope::kStore,
-     "The store's temporary credentials for S3 are still valid. When they expire, its backups and "
-     "restores fail. Correct the cause that the message names; the store tries again by itself.",
+     "The store cannot renew its temporary credentials for S3. Once they have expired, its backups "
+     "and restores fail. Correct the cause that the message names; the store retries "
+     "automatically.",
      "kvctl backup status", "0s", ""},
 }};
 

@@ -104,6 +104,20 @@ class Credentials(unittest.TestCase):
         until(lambda: "the role was deleted" in self.cluster.ctl("health", code=None))
         self.assertIn("cannot be renewed", self.cluster.log(1))
 
+    def test_an_idle_store_reports_a_failing_renewal_until_one_succeeds(self):
+        def is_reported():
+            return "the role was deleted" in self.cluster.ctl("health", code=None)
+        self.issuer.lifetime_s = 2
+        self.start(AWS_CONTAINER_CREDENTIALS_FULL_URI=self.issuer.endpoint + "/agent",
+                   AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=self.token)
+        self.cluster.ctl("backup", "list", self.target)
+        refusal = 403, {}, b"the role was deleted"
+        with mock.patch.object(self.issuer, "_execute", return_value=refusal):
+            until(is_reported)
+            until(lambda: not self.cluster.succeeds("backup", "list", self.target))
+            self.assertTrue(is_reported())
+        until(lambda: not is_reported())
+
     def test_the_instance_is_asked_only_if_configured(self):
         self.start()
         self.assert_refused("no S3 credentials")

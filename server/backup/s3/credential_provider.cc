@@ -12,9 +12,12 @@ absl::StatusOr<Credentials> CredentialProvider::Get() {
   absl::StatusOr<CredentialPlan> plan =
       uses_instance_ ? CredentialPlan{.source = Source::kInstance} : PlanCredentials(profile_);
   if (!plan.ok()) return plan.status();
-  if (plan->source == Source::kKeys && plan->roles.empty()) return plan->keys;
 
   std::unique_lock lock(mutex_);
+  if (plan->source == Source::kKeys && plan->roles.empty()) {
+    error_ = absl::OkStatus();  // Permanent keys need no renewal.
+    return plan->keys;
+  }
   while (true) {
     if (plan_ != *plan && !fetching_) {
       plan_ = *plan;
@@ -24,10 +27,26 @@ absl::StatusOr<Credentials> CredentialProvider::Get() {
     const bool is_own = plan_ == *plan;
     if (now >= renewal_ && !std::exchange(fetching_, true))
       fetcher_ = std::jthread([this, plan = plan_] { Fetch(plan); });
-    if (is_own && now < expiry_) return current_;
+    if (is_own && now < expiry_) {
+      if (!std::exchange(renews_, true))
+        renewer_ = std::jthread([this](const std::stop_token& stop) { KeepRenewing(stop); });
+      return current_;
+    }
     // The callers that wait for a fetch share its error.
     fetched_.wait(lock, [this, before = fetches_] { return fetches_ != before; });
     if (is_own && !error_.ok()) return error_;
+  }
+}
+
+// Without it, an idle store would notice a failing renewal only at its next backup.
+void CredentialProvider::KeepRenewing(const std::stop_token& stop) {
+  std::condition_variable_any sleeper;
+  while (true) {
+    std::unique_lock lock(mutex_);
+    const std::chrono::milliseconds period = check_period_;
+    if (sleeper.wait_for(lock, stop, period, [&stop] { return stop.stop_requested(); })) return;
+    lock.unlock();
+    Get().IgnoreError();
   }
 }
 
@@ -42,6 +61,8 @@ void CredentialProvider::Fetch(const CredentialPlan& plan) {
     current_ = fetched->keys;
     renewal_ = now + lifetime / 2;
     expiry_ = now + lifetime;
+    check_period_ =
+        std::clamp<std::chrono::milliseconds>(lifetime / 8, std::chrono::seconds(1), kRenewalRetry);
   } else {
     renewal_ = std::min(now + kRenewalRetry, expiry_);
     if (now < expiry_ && fetched.status() != error_ && !absl::IsCancelled(fetched.status())) {
@@ -63,7 +84,7 @@ void CredentialProvider::Discard(const Credentials& credentials) {
 
 absl::Status CredentialProvider::RenewalError() const {
   std::lock_guard lock(mutex_);
-  return Clock::now() < expiry_ ? error_ : absl::OkStatus();
+  return renews_ ? error_ : absl::OkStatus();
 }
 
 }  // namespace kvd::backup::s3

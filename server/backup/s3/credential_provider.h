@@ -1,5 +1,5 @@
 // The current credentials of one bucket. Temporary ones are renewed in the background from half of
-// their lifetime on, and are used until they expire. Thread-safe.
+// their lifetime on, also without requests, and are used until they expire. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -23,7 +23,7 @@ class CredentialProvider {
   absl::StatusOr<Credentials> Get();
   // After the server has called them expired.
   void Discard(const Credentials& credentials);
-  // The error of the latest renewal, while the credentials that it should replace are still valid.
+  // The error of the latest renewal. OK if there have never been temporary credentials.
   absl::Status RenewalError() const;
 
  private:
@@ -31,6 +31,8 @@ class CredentialProvider {
 
   // Runs on `fetcher_`.
   void Fetch(const CredentialPlan& plan);
+  // Runs on `renewer_`.
+  void KeepRenewing(const std::stop_token& stop);
 
   const Profile profile_;
   const bool uses_instance_;
@@ -45,7 +47,10 @@ class CredentialProvider {
   bool fetching_ = false;
   uint64_t fetches_ = 0;  // that have ended
   std::condition_variable fetched_;
+  bool renews_ = false;                        // whether `renewer_` has started
+  std::chrono::milliseconds check_period_{0};  // of `renewer_`
   std::jthread fetcher_;
+  std::jthread renewer_;  // It starts fetches, so it is joined first.
 };
 
 }  // namespace kvd::backup::s3

@@ -24,7 +24,7 @@ class S3Bucket {
 
   // The objects under `prefix`, which is empty or ends with '/'. The bucket outlives the result.
   virtual std::unique_ptr<ObjectStore> Open(const std::string& prefix) = 0;
-  // Not OK while its temporary credentials are valid, but cannot be renewed. Does not block.
+  // Not OK while its temporary credentials cannot be renewed. Does not block.
   virtual absl::Status RenewalError() const = 0;
 };
 
