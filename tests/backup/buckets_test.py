@@ -110,12 +110,14 @@ class Buckets(TargetTest):
         self.assertIn("The key is disabled", message)
         self.assertEqual(set(conditions), {True})
 
-    def test_a_restore_does_not_choose_between_two_clusters(self):
+    def test_a_restore_or_a_prune_does_not_choose_between_two_clusters(self):
         marker, timestamps = self.target.prefix + "MARKER", {}
         for value, cluster in ("first", self.cluster), ("second", self.other):
             self.s3.objects.pop(marker, None)
             cluster.ctl("put", "owner", value)
             timestamps[value] = cluster.create(self.target)["timestamp"]
+        self.assertIn("backups of two clusters",
+                      self.other.refusal("backup", "prune", self.target, "--keep", 1))
         restore = ["restore", self.target, "--replace"]
         message = self.cluster.refusal(*restore)
         for value, timestamp in timestamps.items():

@@ -74,6 +74,26 @@ absl::StatusOr<uint64_t> VerifyNewestFull(const std::vector<Link>& links, uint64
   return 0;
 }
 
+// The backups of one cluster do not replace those of another one. Only the envelopes are read,
+// because the key of an old chain may be gone.
+absl::Status CheckOneCluster(const std::vector<Link>& links) {
+  std::map<uint64_t, std::string> folders;  // one of each cluster, by its ID
+  for (const std::vector<Link>& chain : SplitIntoChains(links)) {
+    const Link& first = chain.front();
+    auto bytes = ReadObject(first.archive.objects.get(), first.manifest_name());
+    if (!bytes.ok() && !absl::IsNotFound(bytes.status()) && !IsArchived(bytes.status()))
+      return bytes.status();
+    if (const auto manifest = DecodeEnvelope(bytes.value_or(""), first.path); manifest.ok())
+      folders.emplace(manifest->cluster_id(), first.folder);
+  }
+  if (folders.size() < 2) return absl::OkStatus();
+  const auto &one = *folders.begin(), &other = *folders.rbegin();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the target has backups of two clusters: ", one.second, " is of cluster ",
+                   one.first, ", and ", other.second, " of cluster ", other.first,
+                   "; nothing was deleted. Move the folders of one cluster to another target"));
+}
+
 }  // namespace
 
 absl::Status VerifyLinks(std::vector<Link>* links) {
@@ -107,6 +127,7 @@ absl::Status VerifyLinks(std::vector<Link>* links) {
 
 absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
                                              uint64_t keep, std::set<std::string>* planned) {
+  if (absl::Status one = CheckOneCluster(links); !one.ok()) return one;
   absl::StatusOr<uint64_t> oldest_kept = VerifyNewestFull(links, keep);
   if (!oldest_kept.ok()) return oldest_kept.status();
   auto is_kept = [&oldest_kept](const Link& link) {

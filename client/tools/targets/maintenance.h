@@ -17,6 +17,7 @@ absl::Status VerifyLinks(std::vector<Link>* links);
 // Deletes all backups before the newest `keep` complete full ones, which must pass VerifyRows. An
 // older chain is spared while it reaches further than the kept ones; returns its newest backup.
 // With `planned`, nothing is deleted, and it receives the folders that would be.
+// FAILED_PRECONDITION if the backups are of more than one cluster.
 absl::StatusOr<std::vector<Link>> PruneLinks(const Archive& archive, const std::vector<Link>& links,
                                              uint64_t keep,
                                              std::set<std::string>* planned = nullptr);
