@@ -75,6 +75,12 @@ TEST(S3EndpointTest, TheEndpointOfAProfileIsUsedOrRefused) {
   EXPECT_EQ(UrlOf("bak", {}, {{"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true"}}, section),
             UrlOf("bak", {}));
   EXPECT_THAT(UrlOf("bak", {{"endpoint", "profile"}}), HasSubstr("endpoint_url must"));
+  for (const Settings& parameters : {Settings(), Settings{{"endpoint", "profile"}}}) {
+    EXPECT_THAT(UrlOf("bak", parameters, {}, "services = s\n"),
+                AllOf(HasSubstr("[services s]"), testing::EndsWith("is missing or empty")));
+    EXPECT_THAT(UrlOf("bak", parameters, {}, "services = s\n[services s]\ns3 =\n" + own),
+                HasSubstr("must be indented"));
+  }
 }
 
 TEST(S3EndpointTest, HasTheVariantsAndPartitionsOfAws) {

@@ -166,20 +166,27 @@ std::string Profile::ReadSetting(const char* variable, const char* property) con
   return value.empty() ? Lookup(ReadProperties(), property) : value;
 }
 
-Choice Profile::ReadEndpoint(const std::string& service) const {
+absl::StatusOr<Choice> Profile::ReadEndpoint(const std::string& service) const {
   const Settings properties = ReadProperties();
   if (const std::string name = Lookup(properties, "services"); !name.empty()) {
     const Source section = ReadFile("AWS_CONFIG_FILE", "config", "services " + name);
     const std::string url = Lookup(section.properties, service + ".endpoint_url");
     const std::string source =
         absl::StrCat("the endpoint_url of ", service, " in ", section.description);
-    if (!url.empty()) return {source, url};
-    // A slip must not send the data to AWS. These values are not valid URLs.
-    if (section.properties.empty()) return {source + " (the section is missing)", "missing"};
-    if (section.properties.contains("endpoint_url"))
-      return {absl::StrCat(source, " (indent it below \"", service, " =\")"), "misplaced"};
+    if (!url.empty()) return Choice{source, url};
+    // A mistake in the file must not send the data to AWS.
+    if (section.properties.empty()) {
+      return absl::InvalidArgumentError(absl::StrCat("the profile's setting services names ",
+                                                     section.description,
+                                                     ", which is missing or empty"));
+    }
+    if (section.properties.contains("endpoint_url")) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the endpoint_url in ", section.description,
+                       " must be indented below its service, such as \"s3 =\""));
+    }
   }
-  return {"the profile's endpoint_url", Lookup(properties, "endpoint_url")};
+  return Choice{"the profile's endpoint_url", Lookup(properties, "endpoint_url")};
 }
 
 bool Profile::HasKeysInCredentialsFile() const {

@@ -60,7 +60,8 @@ class Profile {
   // The variable, or else the property.
   std::string ReadSetting(const char* variable, const char* property) const;
   // The endpoint_url of the service in the profile's section of services, or else its own.
-  Choice ReadEndpoint(const std::string& service) const;
+  // INVALID_ARGUMENT if that section is missing or malformed.
+  absl::StatusOr<Choice> ReadEndpoint(const std::string& service) const;
   bool HasKeysInCredentialsFile() const;
   // Whether keys in the environment take precedence over the files.
   bool UsesEnvironmentKeys() const;

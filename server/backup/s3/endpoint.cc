@@ -180,8 +180,11 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   Choice url = Choose(parameters, "endpoint", ignores_urls ? Settings() : environment,
                       {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   const bool is_custom = !url.value.empty();
-  const Choice of_profile = profile.ReadEndpoint("s3");
-  if (url.value == "profile") url = of_profile;
+  const absl::StatusOr<Choice> of_profile = profile.ReadEndpoint("s3");
+  if (url.value == "profile") {
+    if (!of_profile.ok()) return of_profile.status();
+    url = *of_profile;
+  }
   if (!is_custom) url.value = DefaultS3Url(region.value, profile);
   absl::StatusOr<Endpoint> endpoint = ParseUrl(url);
   if (!endpoint.ok()) return endpoint;
@@ -193,10 +196,12 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
   endpoint->encryption = *encryption;
   endpoint->ca_file = profile.ReadSetting("AWS_CA_BUNDLE", "ca_bundle");
   // Earlier releases ignore it, so using it would silently redirect their targets.
-  if (!is_custom && !ignores_urls && !of_profile.value.empty()) {
+  if (!is_custom && !ignores_urls && (!of_profile.ok() || !of_profile->value.empty())) {
     endpoint->refusal = absl::FailedPreconditionError(
-        absl::StrCat("AWS's tools would use ", of_profile.source,
-                     ": add endpoint=profile to --backup-target, or endpoint=", url.value));
+        !of_profile.ok()
+            ? std::string(of_profile.status().message())
+            : absl::StrCat("AWS's tools would use ", of_profile->source,
+                           ": add endpoint=profile to --backup-target, or endpoint=", url.value));
   }
 
   std::string addressing = Lookup(parameters, "addressing");
@@ -212,11 +217,14 @@ absl::StatusOr<Endpoint> ResolveEndpoint(const std::string& bucket, const Settin
 }
 
 absl::StatusOr<Endpoint> ResolveSts(const Endpoint& bucket, const Profile& profile) {
-  Choice url = Choose({}, "", profile.environment(), {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
-  if (url.value.empty()) url = profile.ReadEndpoint("sts");
-  if (url.value.empty() || IgnoresConfiguredUrls(profile))
-    url.value = "https://" + StsHost(bucket.region, ReadVariant(profile));
-  absl::StatusOr<Endpoint> endpoint = ParseUrl(url);
+  const bool ignores_urls = IgnoresConfiguredUrls(profile);
+  absl::StatusOr<Choice> url =
+      Choose({}, "", profile.environment(), {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
+  if (url->value.empty() && !ignores_urls) url = profile.ReadEndpoint("sts");
+  if (!url.ok()) return url.status();
+  if (url->value.empty() || ignores_urls)
+    url->value = "https://" + StsHost(bucket.region, ReadVariant(profile));
+  absl::StatusOr<Endpoint> endpoint = ParseUrl(*url);
   if (endpoint.ok()) endpoint->region = bucket.region;
   return endpoint;
 }
