@@ -1,8 +1,10 @@
-// What kvctl store drain --wait tells of a drain.
+// What kvctl reports before a store stops: the progress of its drain, and the obstacles.
 #include "client/kvctl/text/cluster/drain_progress.h"
 
+#include "client/kvctl/text/cluster/stop_check.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "proto/types/cluster_identity.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -66,6 +68,28 @@ TEST_F(DrainProgressTest, AStoreThatServesAgainDoesNotDrain) {
   EXPECT_FALSE(ProgressOf(2, stores_, groups_, operations_).drains);
   EXPECT_FALSE(ProgressOf(9, stores_, groups_, operations_).drains);
   EXPECT_THAT(ProgressOf(9, stores_, groups_, operations_).groups, IsEmpty());
+}
+
+TEST(StopCheckTest, ANewReplicaIsNeededIfItsGroupHasLostAVoter) {
+  StoreAnswers answers;
+  for (uint64_t store : {1, 2, 3, 4}) {
+    v1::StatusResponse status;
+    status.set_program_cluster_version(kGroupSizeClusterVersion);
+    v1::GroupStatus* group = status.add_groups();
+    group->set_group_id(2);
+    if (store == 1) group->set_role(v1::GroupStatus::LEADER);
+    for (uint64_t member : {1, 2, 3, 4}) {
+      v1::ReplicaStatus* replica = group->add_replicas();
+      replica->set_store_id(member);
+      replica->set_voter(member != 4);
+    }
+    answers[store] = status;
+  }
+  EXPECT_THAT(ObstaclesToStop(4, answers), testing::IsEmpty());
+  answers[3] = absl::UnavailableError("down");
+  EXPECT_THAT(
+      ObstaclesToStop(4, answers),
+      testing::ElementsAre("group 2 is adding a replica on this store; store 3 does not respond"));
 }
 
 }  // namespace

@@ -35,9 +35,10 @@ const char* DefectOf(const v1::ReplicaStatus& voter, const v1::GroupStatus& lead
 // Empty if the group does not need the store.
 std::string ObstacleIn(const v1::GroupStatus& group, uint64_t store, const StoreAnswers& answers) {
   int voters = 0, remaining = 0;
-  bool votes = false;
+  bool votes = false, joins = false;
   std::string defects;
   for (const v1::ReplicaStatus& replica : group.replicas()) {
+    joins |= !replica.voter() && replica.store_id() == store;
     if (!replica.voter()) continue;
     ++voters;
     if (replica.store_id() == store) {
@@ -48,6 +49,8 @@ std::string ObstacleIn(const v1::GroupStatus& group, uint64_t store, const Store
       ++remaining;
     }
   }
+  // The new replica can become a voter between this check and the stop.
+  if (joins && !defects.empty()) return "is adding a replica on this store" + defects;
   if (!votes) return "";
   if (group.role() != v1::GroupStatus::LEADER) return "has no leader" + defects;
   if (group.joint()) return "is changing its voters";
