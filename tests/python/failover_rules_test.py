@@ -66,6 +66,15 @@ def lose_next_response(site: Site, then: Any) -> None:
     site.before_response = lose
 
 
+def test_a_new_client_waits_at_the_primary_during_a_planned_promotion(seed: int) -> None:
+    a, b = Site(1, "a:1", kind="READ_ONLY", standby_ids=[2]), Site(2, "b:1", **STANDBY)
+    io = Simulation(seed, b, a)
+    io.run(io.db.get("k"))
+    assert io.sent[-1] == ("a:1", "get")
+    io.after(2, lambda: b.become(**PLANNED))
+    assert io.run(io.db.increment("k")) == 2
+
+
 def test_a_write_keeps_its_identity_in_a_planned_move(seed: int) -> None:
     io, a, b = connected(seed)
     lose_next_response(a, lambda: a.become("READ_ONLY"))

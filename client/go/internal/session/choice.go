@@ -93,6 +93,10 @@ func (all sites) firstChoice() *site {
 	} else if primary := all.first(all.isCurrent); primary != nil {
 		return primary
 	}
+	// A standby comes last: during a promotion, requests wait at the former primary.
+	if former := all.first(func(s *site) bool { return !s.is(pb.ClusterRole_STANDBY) }); former != nil {
+		return former
+	}
 	return all[0]
 }
 

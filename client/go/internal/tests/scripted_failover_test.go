@@ -120,6 +120,7 @@ func TestTheFirstChoiceIsThePrimary(t *testing.T) {
 	}{
 		"standby":   {&role{Kind: standby, PeerClusterId: 2}, &role{Kind: primary, StandbyIds: []uint64{1}}, "2"},
 		"replaced":  {&role{Kind: replaced, PeerClusterId: 2}, &role{Kind: primary, PeerClusterId: 1, Succeeds: true}, "2"},
+		"promoting": {&role{Kind: standby, PeerClusterId: 2}, &role{Kind: readOnly, StandbyIds: []uint64{1}}, "2"},
 		"unaware":   {followed, &role{Kind: primary, PeerClusterId: 1, Succeeds: true, Forced: true}, "2"},
 		"drill":     {followed, &role{Kind: primary, PeerClusterId: 1, Forced: true}, "1"},
 		"fail-back": {&role{Kind: primary, PeerClusterId: 2, Succeeds: true, Epoch: 5}, &role{Kind: primary, PeerClusterId: 1, Succeeds: true, Epoch: 9}, "2"},

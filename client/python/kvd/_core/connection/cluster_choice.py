@@ -64,8 +64,9 @@ class Survey:
         """Requires a response."""
         genuine = [id for id in self.roles if not self._is_impostor(id)]
         primaries = [id for id in self._primaries() if id in genuine]
-        return min(primaries or genuine or self.roles,
-                   key=lambda id: self.roles[id].peer_cluster_id in primaries)
+        # A standby comes last: during a promotion, requests wait at the former primary.
+        return min(primaries or genuine or self.roles, key=lambda id: (
+            self.roles[id].kind == STANDBY, self.roles[id].peer_cluster_id in primaries))
 
     def silent_peer(self, cluster_id: int) -> str | None:
         """An address whose response must be awaited before the cluster is chosen."""
