@@ -113,8 +113,7 @@ spec:
                     unresolved=0 isolated=0
                     others=$(echo "$SEEDS" | tr , '\n' | grep -v "^$POD\." | paste -sd,)
                     while [ -e store/KVD ] && [ ! -e /var/tmp/stop-now ]; do
-                      output=$(kvctl store can-stop --reserve --replicated-only "$POD.$DOMAIN:7480" 2>&1) && break
-                      case $output in *"is not in the cluster"*) break ;; esac
+                      output=$(kvctl store can-stop --reserve --replicated-only --allow-unknown "$POD.$DOMAIN:7480" 2>&1) && break
                       echo "$output" >/proc/1/fd/1
                       # The service is deleted when the whole installation is. In an outage of DNS, no name resolves.
                       unresolved=$((unresolved + 1))

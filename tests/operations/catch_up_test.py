@@ -120,6 +120,8 @@ class CatchUp(unittest.TestCase):
         self.assertIn("store 3 does not respond", cluster.ctl("store", "can-stop", 1, code=1))
         self.assertFalse(cluster.json("store", "can-stop", 2, code=1)[0]["can_stop"])
         self.assertIn("store 9 is not in the cluster", cluster.ctl("store", "can-stop", 9, code=2))
+        self.assertIn("OK store 9", cluster.ctl("store", "can-stop", 9, "--allow-unknown"))
+        cluster.ctl("store", "can-stop", 2, "--allow-unknown", code=1)
 
     def test_of_stores_that_reserve_their_stop_at_once_at_most_one_may_stop(self):
         cluster = self.enterContext(Cluster(3))

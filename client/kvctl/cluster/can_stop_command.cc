@@ -41,10 +41,11 @@ struct StopWords {
   bool wait = false;
   bool reserve = false;
   bool replicated_only = false;
+  bool allow_unknown = false;
 };
 
 struct StopCheck {
-  uint64_t store = 0;
+  uint64_t store = 0;  // 0: it is not known
   std::string address;
   bool responds = false;
   std::vector<std::string> obstacles;
@@ -63,6 +64,7 @@ StopCheck FindObstacles(Context& context, const StopWords& words) {
         return name == one.address() || name == absl::StrCat(one.store_id());
       });
   if (member == members.stores().rend()) {
+    if (words.allow_unknown) return {};
     throw Failure{absl::InvalidArgumentError(
         absl::StrCat("store ", Escape(name), " is not in the cluster: see kvctl store list"))};
   }
@@ -107,7 +109,7 @@ int CheckStop(Context& context, const StopWords& words) {
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
     check = CheckAndReserve(context, words);
   }
-  const uint64_t store = check.store;
+  const std::string store = check.store == 0 ? Escape(words.store) : absl::StrCat(check.store);
   if (context.json()) {
     std::cout << "{\"can_stop\": " << (obstacles.empty() ? "true" : "false")
               << ", \"obstacles\": " << JsonTextArray(obstacles) << "}\n";
@@ -134,6 +136,8 @@ void AddCanStopCommand(CLI::App* store, Context& context, int* exit_code) {
                     "If it can, let the checks of other stores count it as stopped for a minute");
   command->add_flag("--replicated-only", words->replicated_only,
                     "Ignore the groups that have only one replica");
+  command->add_flag("--allow-unknown", words->allow_unknown,
+                    "Succeed if the store is not in the cluster, as after its removal");
   command->callback([&context, words, exit_code] { *exit_code = CheckStop(context, *words); });
 }
 
