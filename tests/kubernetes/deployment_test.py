@@ -93,6 +93,8 @@ class Deployment(unittest.TestCase):
                   "running" not in self.ctl("op", "list"))
 
     def initialise(self):
+        log = self.kubelet.home / "kvd-0.log"
+        self.wait(lambda: "waiting for the cluster" in log.read_text())
         run(*self.kubelet.pods["kvd-0"].enter(), "kvd", "--init", "--data-dir", "store")
         self.await_health(3)
         self.writer = Writer(self.ctl)
@@ -116,10 +118,20 @@ class Deployment(unittest.TestCase):
         self.tool("helm", "uninstall", "kvd")
         self.wait(lambda: not self.kubelet.pods)
 
-    def roll_out_while_a_store_is_down(self):
-        last = self.kubelet.pods["kvd-2"]
+    def stop_first_store(self):
         self.kubelet.down.add("kvd-0")
         self.wait(lambda: not self.kubelet.pods["kvd-0"].ready)
+
+    def remove(self, pod, *flags):
+        store, = (line.split()[0] for line in self.ctl("store", "list").splitlines()
+                  if f"{pod}." in line)
+        if "--lost" not in flags:
+            self.ctl("store", "drain", store)
+        self.wait(lambda: "OK" in self.ctl("store", "remove", store, *flags, code=None))
+
+    def roll_out_while_a_store_is_down(self):
+        last = self.kubelet.pods["kvd-2"]
+        self.stop_first_store()
         self.helm("kvd:newer")
         self.wait(last.deleted)
         log = self.kubelet.home / "kvd-2.log"
@@ -141,7 +153,10 @@ class Deployment(unittest.TestCase):
 
     def grow_and_lose_each_node(self):
         self.ctl("setting", "set", "cores-per-group", 2)
+        self.stop_first_store()
         self.helm("kvd:newer", 5)
+        self.wait(lambda: "kvd-3." in (stores := self.ctl("store", "list")) and "kvd-4." in stores)
+        self.kubelet.down.clear()
         self.await_pods("kvd:newer", 5)
         self.await_health(5)
         for key in "hnt":
@@ -156,15 +171,22 @@ class Deployment(unittest.TestCase):
             self.await_pods("kvd:newer", 5)
 
     def shrink_without_a_drain(self):
-        """Kubernetes deletes both pods at once."""
+        """Kubernetes deletes both pods at once, although a third one is down."""
         self.await_health(5)
-        self.ctl("setting", "set", "store-down-s", 20)
+        logs = [self.kubelet.home / f"kvd-{n}.log" for n in (3, 4)]
+
+        def refusals():
+            return sum(log.read_text().count("cannot be stopped") for log in logs)
+        self.stop_first_store()
         self.helm("kvd:newer", 3)
+        self.wait(lambda: refusals() > 5 or len(self.kubelet.pods) == 3)
+        self.assertNotIn("without a majority", self.ctl("group", "list"))
+        self.kubelet.down.clear()
+        self.wait(lambda: self.kubelet.pods["kvd-0"].ready)
+        self.ctl("setting", "set", "store-down-s", 20)
         self.await_pods("kvd:newer", 3)
-        for line in self.ctl("store", "list").splitlines():
-            if "kvd-3." in line or "kvd-4." in line:
-                store = line.split()[0]
-                self.wait(lambda: "OK" in self.ctl("store", "remove", store, "--lost", code=None))
+        for pod in ("kvd-3", "kvd-4"):
+            self.remove(pod, "--lost")
         self.await_health(3)
 
     def test_an_upgrade_from_the_chart_of_0_4_0(self):
@@ -179,7 +201,16 @@ class Deployment(unittest.TestCase):
             self.await_pods(image)
         self.await_health(3)
         self.assertIn("host=node-", self.ctl("store", "list"))
+        self.grow_and_shrink_with_a_drain()
         self.check_writes()
+
+    def grow_and_shrink_with_a_drain(self):
+        self.helm("kvd:new", 4)
+        self.await_health(4)
+        self.remove("kvd-3")
+        self.helm("kvd:new", 3)
+        self.await_pods("kvd:new")
+        self.await_health(3)
 
 
 if __name__ == "__main__":
