@@ -1,5 +1,6 @@
 #include "tests/sim/standby/standby_run.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -238,11 +239,23 @@ void StandbyRun::ExchangeAddresses(Site* newer, Site* older) {
 }
 
 bool StandbyRun::CheckRoles(bool replaces) {
-  Insist(standby_, {}, [this, replaces](const Status& now) {
+  // No notice reaches a former primary that has replaced all the stores which its standby knew.
+  std::vector<std::string> known;
+  auto is_unreachable = [&] {
+    return std::ranges::none_of(primary_->world().stores(), [&known](const auto& one) {
+      return !one.second->lost() &&
+             std::ranges::contains(known, PeerAddressOf(NodeAt(one.second->address())));
+    });
+  };
+  Insist(standby_, {}, [&](const Status& now) {
     if (may_follow_late_ && primary_->Follows()) return true;
     KVD_CHECK_MSG(now.role().kind() == v1::ClusterRole::PRIMARY, now.ShortDebugString());
-    return !now.replacement_pending() && now.other_primaries().empty() == replaces;
+    known.assign(now.role().peer_addresses().begin(), now.role().peer_addresses().end());
+    KVD_CHECK(!known.empty());
+    return is_unreachable() ||
+           (!now.replacement_pending() && now.other_primaries().empty() == replaces);
   });
+  if (is_unreachable()) return false;
   bool follows = false;
   Insist(primary_, {}, [&](const Status& now) {
     follows = may_follow_late_ && !now.addresses().empty();
