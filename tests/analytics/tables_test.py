@@ -23,7 +23,7 @@ class Tables(unittest.TestCase):
         cls.ctl("setting", "set", "cores-per-group", 1)
         until(lambda: len(cls.cluster.json("group", "list")[0]["groups"]) > 2)
         until(lambda: "OK" in cls.ctl("shard", "split", "a", code=None))
-        cls.ctl("shard", "scatter")
+        until(lambda: "OK" in cls.ctl("shard", "move", 1, 3, code=None))
         cls.ctl("auth", "enable")
         cls.admin = as_user(cls.cluster, "admin")
 
@@ -284,8 +284,10 @@ class Tables(unittest.TestCase):
         self.assertIn("without a table descriptor", self.load("plain/", LINES, code=2))
 
     def test_an_export_carries_its_descriptors(self):
-        self.load("ex/", QTY_PRICE)
-        self.assertEqual(self.ctl("export", "-", "--prefix", "ex/", "--format", "csv"), QTY_PRICE)
+        # An export advances the clock of the rows' group, so each format needs a new table.
+        self.load("csv/", QTY_PRICE, "--no-atomic")
+        self.assertEqual(self.ctl("export", "-", "--prefix", "csv/", "--format", "csv"), QTY_PRICE)
+        self.load("ex/", QTY_PRICE, "--no-atomic")
         export = self.ctl("export", "-", "--prefix", "ex/")
         self.ctl("import", "-", "--prefix", "moved/", text=export)
         self.assertEqual(self.total("moved/ex/"), "1")

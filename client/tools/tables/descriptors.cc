@@ -161,8 +161,10 @@ absl::StatusOr<std::vector<TablePart>> ReadParts(Client* client, const KeyRange&
 OpenScan ScanTable(Client* client, ScanOptions options) {
   uint64_t descriptors_at = 0;
   KeyRange keys = DescriptorKeys({options.start, options.end});
-  if (options.read.consistency == Consistency::kLinearizable && !keys.Empty()) {
-    auto descriptors = client->Scan({.start = keys.start, .end = keys.end, .count_only = true});
+  if (options.read.consistency != Consistency::kBoundedStale && options.read.timestamp == 0 &&
+      !keys.Empty()) {
+    auto descriptors = client->Scan(
+        {.start = keys.start, .end = keys.end, .count_only = true, .read = options.read});
     while (descriptors->Next()) {
     }
     // A failure shows again when the descriptors are read.
