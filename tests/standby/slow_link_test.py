@@ -6,7 +6,7 @@ import unittest
 
 from rpc import Caller
 from sites import DistantStores
-from stores import until
+from stores import run, until
 
 RATE = 1_000_000
 # It needs twice the timeout of an attempt, and several election timeouts.
@@ -86,3 +86,23 @@ class SlowLink(unittest.TestCase):
         cluster.settle()
         self.assertIn("copy=snapshot group=2", cluster.log(1))
         self.assert_once((cluster.carried() - before) / 2, size)
+
+    def test_the_streams_of_a_backup_share_the_link(self):
+        # A page of 1 MiB from each group would need longer than the timeout.
+        groups, size = 8, 700_000
+        store = self.enterContext(DistantStores(1, "--cores", groups, rate=RATE))
+        direct, link = Caller(store.address()), store.links[1]
+        store.ctl("setting", "set", "auto-merge", 0)
+        store.ctl("setting", "set", "cores-per-group", 1)
+        until(lambda: len(store.json("group", "list")[0]["groups"]) > groups)
+        for n in range(1, groups):
+            until(lambda: store.succeeds("shard", "split", n))
+        until(lambda: "without a leader" not in store.ctl("group", "list"))
+        store.ctl("shard", "scatter")
+        for n in range(10 * groups):
+            row = {"key": b"%02d" % n, "value": os.urandom(size // 10)}
+            until(lambda: direct.code("Kv.Put", **row) == "OK")  # The store's map may lag.
+        before = link.carried()[1]
+        run(store.kvctl()[0], "--connect", link.addresses, "--timeout-ms", 4000, "backup", "create",
+            store.home / "backups")
+        self.assert_once(link.carried()[1] - before, groups * size)

@@ -9,6 +9,7 @@
 #include "proto/archive/row_hash.h"
 #include "proto/archive/segment_writer.h"
 #include "proto/foundation/base/budget.h"
+#include "proto/foundation/base/limits.h"
 #include "proto/foundation/runtime/durable_file.h"
 #include "proto/foundation/runtime/random_id.h"
 
@@ -16,6 +17,8 @@ namespace kvd::backup {
 namespace {
 
 size_t StreamsMax() { return Budget(size_t{8}, 2); }
+// The streams share a link, which must carry a page of each one within the timeout of a call.
+uint64_t AllPagesBytes() { return Budget(uint64_t{1} << 20, StreamsMax() * kScanPageBytesMin); }
 // An interruption repeats about this much work of each stream.
 constexpr std::chrono::seconds kSegmentDuration(2);
 uint64_t SegmentBytesMax() { return Budget(uint64_t{256} << 20, 256 << 10); }
@@ -60,7 +63,7 @@ class RowCopy {
 
   absl::Status Run() {
     if (plan_.after() != 0) status_.Update(CopyChanges());
-    std::vector<std::thread> streams(std::min(plan_.unread().size(), StreamsMax()));
+    std::vector<std::thread> streams(Streams());
     for (std::thread& stream : streams) stream = std::thread([this] { CopyParts(); });
     for (std::thread& stream : streams) stream.join();
     // After a failure of the cluster, the next run keeps the finished segments.
@@ -71,6 +74,8 @@ class RowCopy {
  private:
   using Clock = std::chrono::steady_clock;
   using Parts = google::protobuf::Map<uint32_t, v1::KeyRange>;
+
+  size_t Streams() const { return std::min(plan_.unread().size(), StreamsMax()); }
 
   void CopyParts() {
     for (absl::Status copied;;) {
@@ -90,7 +95,7 @@ class RowCopy {
     std::optional<OpenSegment> segment;
     std::string start = range.start;
     Clock::time_point due;
-    return FetchKeys(&leader, plan_, range, [&](const Rows& rows, const auto& resume) {
+    auto take = [&](const Rows& rows, const auto& resume) {
       if (!segment) {
         segment.emplace(*link_, IsEncrypted(plan_));
         due = Clock::now() + kSegmentDuration;
@@ -106,7 +111,8 @@ class RowCopy {
       });
       segment.reset();
       return status;
-    });
+    };
+    return FetchKeys(&leader, plan_, range, take, AllPagesBytes() / Streams());
   }
 
   // A watch delivers the changes by timestamp. Each run of them is sorted into one segment.
