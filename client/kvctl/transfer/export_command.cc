@@ -7,8 +7,10 @@
 #include "client/kvctl/transfer/transfer_commands.h"
 #include "client/kvctl/transfer/transfer_progress.h"
 #include "client/lib/kv/leased_rows.h"
+#include "client/tools/backup/source.h"
 #include "client/tools/tables/descriptors.h"
 #include "proto/foundation/base/status_message.h"
+#include "proto/types/error.h"
 #include "proto/types/key_range.h"
 #include "proto/types/timestamp.h"
 
@@ -152,6 +154,22 @@ class Exporter {
   uint64_t leased_ = 0;
 };
 
+void ExportAsRows(Context& context, const ExportArgs& args) {
+  const std::string prefix = OrFail(context.Bytes(args.prefix));
+  const RowExport rows{args.file, args.format, prefix, args.verbatim};
+  ScanOptions scan{.start = prefix, .end = PrefixEnd(prefix)};
+  try {
+    ExportRows(context, rows, scan);
+  } catch (const Failure& failure) {
+    if (ReasonOf(failure.status) != ErrorReason::kReplaced) throw;
+    // A replaced cluster refuses the reads that precede the output, but serves its last state.
+    client::AnyStore stores = context.stores();
+    scan.read = {.consistency = Consistency::kSnapshot,
+                 .timestamp = OrFail(backup::LatestTimestamp(&stores, PrefixRange(prefix)))};
+    ExportRows(context, rows, scan);
+  }
+}
+
 }  // namespace
 
 void AddExportCommand(CLI::App& app, Context& context) {
@@ -182,9 +200,7 @@ void AddExportCommand(CLI::App& app, Context& context) {
       throw Failure{absl::InvalidArgumentError(
           absl::StrCat(args->resume ? "--resume" : "--discarded", " needs --format json or raw"))};
     }
-    std::string prefix = OrFail(context.Bytes(args->prefix));
-    ExportRows(context, {args->file, args->format, prefix, args->verbatim},
-               {.start = prefix, .end = PrefixEnd(prefix)});
+    ExportAsRows(context, *args);
   });
 }
 
