@@ -208,10 +208,8 @@ RoleStatus PromotePlanned(RoleClient* client, std::chrono::milliseconds wait) {
 }
 
 // Only a terminal is asked, so that scripts never wait.
-void ConfirmForcedPromotion(const Context& context, const RoleStatus& status) {
-  if (!status.primary_responds() || context.in_shell || isatty(STDIN_FILENO) == 0 ||
-      isatty(STDERR_FILENO) == 0)
-    return;
+void ConfirmForcedPromotion(const RoleStatus& status) {
+  if (!status.primary_responds() || isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) return;
   std::cerr << "kvctl: the primary, cluster " << status.role().peer_cluster_id()
             << ", still responds, and its latest writes will not be in this cluster."
             << (status.state() == RoleStatus::FOLLOWING ? " With --planned, nothing is lost." : "")
@@ -293,7 +291,7 @@ void AddPromoteCommand(CLI::App* group, const Context& context) {
     const bool primary = before.state() == RoleStatus::PRIMARY;
     if (primary) std::cerr << "kvctl: this cluster is a primary already\n";
     if (primary && !options->replace_primary) return ShowRole(context, before);
-    if (!options->planned) ConfirmForcedPromotion(context, before);
+    if (!options->planned) ConfirmForcedPromotion(before);
     v1::ChangeStandbyRequest forced;
     forced.mutable_promote()->set_replace_primary(options->replace_primary);
     RoleStatus status =
