@@ -63,6 +63,7 @@ class Roles(TargetTest):
         expected = primary.ctl("scan")
         self.assertIn(READ_ONLY, standby.refusal("restore", self.backup_of(primary), "--cluster",
                                                  "--replace"))
+        self.assertIn(READ_ONLY, standby.refusal("restore", self.backup_of(primary)))
         self.assertNotIn("restore-incomplete", standby.troubles())
         for target in (bucket, local):
             self.assert_restores(primary, target, expected)

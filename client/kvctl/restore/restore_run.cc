@@ -24,6 +24,8 @@
 #include "client/tools/backup/report.h"
 #include "client/tools/backup/source.h"
 #include "kvd/v1/cluster.grpc.pb.h"
+#include "kvd/v1/standby.grpc.pb.h"
+#include "proto/types/role_text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -33,6 +35,17 @@ bool IsOtherCluster(const backup::Manifest& manifest, client::AnyStore* stores) 
   return OrFail(stores->Call(&v1::Cluster::Stub::Members, {})).cluster_id() !=
              manifest.cluster_id() ||
          OrFail(backup::WasCreatedAgain(stores, manifest));
+}
+
+// Otherwise the restore would be refused for the cluster's keys, with the advice to replace them.
+// If the role is unknown, the writes themselves are refused.
+void CheckIsPrimary(client::AnyStore* stores) {
+  const auto status = stores->Call(&v1::Standby::Stub::GetStandby, {});
+  if (!status.ok() || status->role().kind() <= v1::ClusterRole::PRIMARY) return;
+  const bool standby = status->role().kind() == v1::ClusterRole::STANDBY;
+  throw Failure{absl::FailedPreconditionError(
+      absl::StrCat("only a primary accepts a restore, and this cluster is ",
+                   standby ? "a read-only " : "", Escape(RoleText(status->role()))))};
 }
 
 // Null if the restore has to use ordinary writes.
@@ -132,6 +145,7 @@ void RestoreRun::CheckKeys() {
 }
 
 void RestoreRun::Check() {
+  if (!words_.dry_run) CheckIsPrimary(&stores_);
   // The cluster that was backed up has newer users: one that was removed must not come back.
   other_cluster_ = IsOtherCluster(chain_.back().manifest, &stores_);
   summary_.records = other_cluster_ && !words_.keys_only && options_.range == KeyRange();
