@@ -50,7 +50,7 @@ void PreviewRemoval(Context& context, uint64_t store, bool lost) {
   if (!lost && !effect.groups.empty()) {
     throw Failure{absl::FailedPreconditionError(
         absl::StrCat("store ", store, " still has replicas: first run kvctl store drain ", store,
-                     " --wait; if the store is lost, add --lost"))};
+                     " --wait; if the store is lost, add --lost, which discards its replicas"))};
   }
   if (context.json()) {
     std::cout << "{\"dry_run\": true, \"groups\": [" << absl::StrJoin(effect.groups, ", ")

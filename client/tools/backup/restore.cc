@@ -221,7 +221,7 @@ class Restoration {
     if (!scanner->Next()) return scanner->status();
     return absl::FailedPreconditionError(absl::StrCat(
         "the cluster has keys in the range to restore, such as ", Printable(scanner->key()),
-        "; --replace replaces them with the keys of the backup"));
+        "; --replace overwrites them, and deletes those that the backup lacks"));
   }
 
   bool Omits(const std::string& key) const {

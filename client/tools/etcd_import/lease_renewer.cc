@@ -88,9 +88,10 @@ void LeaseRenewer::OnRenewed(int64_t id, int64_t ttl_s) {
   if (lease == leases_.end()) return;
   lease->second.due = Clock::now() + lease->second.interval;
   if (ttl_s > 0) return;
-  status_ = absl::AbortedError(absl::StrCat("lease ", absl::Hex(id),
-                                            " expired in kvd during the import, and its keys are "
-                                            "missing there; import again with --replace"));
+  status_ = absl::AbortedError(absl::StrCat(
+      "lease ", absl::Hex(id),
+      " expired in kvd during the import, and its keys are "
+      "missing there; import again with --replace, which first deletes all keys of the keyspace"));
 }
 
 }  // namespace kvd::etcd_import

@@ -27,7 +27,8 @@ absl::Status Compacted(int64_t revision) {
   return absl::AbortedError(absl::StrCat(
       "the source has compacted revision ", revision,
       ", which the import still needs; pause its compaction (etcd's --auto-compaction-retention, "
-      "kube-apiserver's --etcd-compaction-interval) and import again with --replace"));
+      "kube-apiserver's --etcd-compaction-interval) and import again with --replace, which first "
+      "deletes all keys of the keyspace"));
 }
 
 class LiveCopy {

@@ -203,7 +203,8 @@ absl::Status CheckGone(const RecoveryPlan& plan, const RecoveryChoice& choice) {
           lost.gone_stores.end())
         continue;
       return No(absl::StrCat("store ", store, " is not removed from the cluster: first ",
-                             Kvctl(plan), "store remove ", store, " --lost"));
+                             Kvctl(plan), "store remove ", store,
+                             " --lost, which discards its replicas"));
     }
     if (std::find(choice.gone.begin(), choice.gone.end(), store) == choice.gone.end()) {
       return No(absl::StrCat(
