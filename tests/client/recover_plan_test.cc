@@ -84,6 +84,19 @@ TEST(RecoveryPlanTest, GroupsWithAMajorityAreWhole) {
               HasSubstr("group 1 has a majority, led by store 1"));
 }
 
+TEST(RecoveryPlanTest, AStandbyIsMentionedBeforeTheCommands) {
+  World world(3);
+  world.Add(1, {1, 2, 3}, {{1, 4, 9}});
+  auto before_commands = [&world] {
+    const std::string text = PlanText(world.Plan(), 0, false);
+    return text.substr(0, text.find("recover --group"));
+  };
+  EXPECT_THAT(before_commands(), HasSubstr("If this cluster has a standby"));
+  world.store(1).mutable_role()->add_standby_ids(8);
+  EXPECT_THAT(before_commands(), HasSubstr("This cluster has a standby (cluster 8)"));
+  EXPECT_THAT(PlanText(world.Plan(), 0, true), HasSubstr("\"standbys\": [\"8\"]"));
+}
+
 TEST(RecoveryPlanTest, TheBestSurvivorHasTheHighestTermThenTheMost) {
   World world(5);
   world.Add(2, {1, 2, 3, 4, 5}, {{1, 4, 90}, {2, 5, 20}});

@@ -8,6 +8,7 @@
 #include "client/kvctl/common/ask_stores.h"
 #include "client/kvctl/common/controller_calls.h"
 #include "client/kvctl/text/cluster/recover_plan.h"
+#include "kvd/v1/standby.grpc.pb.h"
 #include "proto/foundation/base/status_message.h"
 
 namespace kvd::kvctl {
@@ -22,6 +23,14 @@ v1::ListGroupsResponse KnownGroups(const Context& context) {
                                       context.security());
   return controller.Call(&ControllerStub::ListGroups, v1::ListGroupsRequest())
       .value_or(v1::ListGroupsResponse());
+}
+
+// Empty if the controller does not respond.
+std::vector<uint64_t> StandbysAhead(const Context& context) {
+  client::AnyStore stores(context.answering(), std::chrono::milliseconds(500), context.security());
+  const v1::StandbyStatus status =
+      stores.Call(&v1::Standby::Stub::GetStandby, {}).value_or(v1::StandbyStatus());
+  return {status.standbys_ahead().begin(), status.standbys_ahead().end()};
 }
 
 // The whole map, all pages of one config.
@@ -52,6 +61,7 @@ RecoveryPlan Plan(Context& context) {
   bool all_lost = std::any_of(plan.lost.begin(), plan.lost.end(),
                               [](const LostGroup& l) { return l.survivors.empty(); });
   if (all_lost && !plan.ControllerLost()) AddRecords(known, AllShards(context), &plan);
+  if (!plan.ControllerLost()) plan.ahead = StandbysAhead(context);
   return plan;
 }
 

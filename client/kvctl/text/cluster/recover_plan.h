@@ -51,6 +51,7 @@ struct RecoveryPlan {
   std::map<uint64_t, uint64_t> whole;  // groups with a majority, and who leads; 0: nobody yet
   std::vector<LostGroup> lost;         // the controller's first
   std::vector<uint64_t> standbys;      // their cluster IDs
+  std::vector<uint64_t> ahead;         // standbys with writes that this cluster has already lost
   std::vector<std::string> commands;   // in order
 
   // Null if the group is not lost.

@@ -115,10 +115,13 @@ std::string WholeText(const RecoveryPlan& plan) {
                       Ids(whole), "\n");
 }
 
+// A cluster ID may exceed the precision of a JSON number.
+std::string ClustersJson(const std::vector<uint64_t>& ids) {
+  return ids.empty() ? "[]" : absl::StrCat("[\"", absl::StrJoin(ids, "\", \""), "\"]");
+}
+
 std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
-  std::vector<std::string> unreachable, whole, lost, standbys;
-  standbys.reserve(plan.standbys.size());
-  for (uint64_t id : plan.standbys) standbys.push_back(std::to_string(id));
+  std::vector<std::string> unreachable, whole, lost;
   for (const auto& [store, why] : plan.unreachable)
     unreachable.push_back(
         absl::StrCat("{\"store_id\": ", store, ", \"error\": ", JsonText(why), "}"));
@@ -143,7 +146,8 @@ std::string PlanJson(const RecoveryPlan& plan, uint64_t only) {
   return absl::StrCat("{\"cluster_id\": \"", plan.cluster, "\", \"unreachable\": [",
                       absl::StrJoin(unreachable, ", "), "], \"whole\": [",
                       absl::StrJoin(whole, ", "), "], \"lost\": [", absl::StrJoin(lost, ", "),
-                      "], \"standbys\": ", JsonTextArray(standbys),
+                      "], \"standbys\": ", ClustersJson(plan.standbys),
+                      ", \"standbys_ahead\": ", ClustersJson(plan.ahead),
                       ", \"commands\": ", JsonTextArray(plan.commands), "}\n");
 }
 
@@ -155,6 +159,13 @@ std::string PlanText(const RecoveryPlan& plan, uint64_t group, bool json) {
   for (const auto& [store, why] : plan.unreachable)
     absl::StrAppend(&out, "store ", store, " did not respond: ", Escape(why), "\n");
   absl::StrAppend(&out, WholeText(plan));
+  for (uint64_t id : plan.ahead) {
+    absl::StrAppend(&out, "This cluster has lost acknowledged writes, and its standby (cluster ",
+                    id,
+                    ") has the only copy.\n"
+                    "To keep them, promote that standby, or save them as its kvctl health "
+                    "describes.\n");
+  }
   bool any = false;
   for (const LostGroup& lost : plan.lost) {
     if (group != 0 && lost.group != group) continue;
@@ -162,10 +173,14 @@ std::string PlanText(const RecoveryPlan& plan, uint64_t group, bool json) {
     any = true;
   }
   if (!any) return out + "nothing to recover\n";
-  if (!plan.standbys.empty()) {
+  // Without the controller, a store that has restarted may not know the standbys.
+  if (!plan.standbys.empty() || plan.ControllerLost()) {
     absl::StrAppend(
-        &out, "\nThis cluster has a standby (cluster ", Ids(plan.standbys),
-        "), which may have writes that a recovery loses.\n"
+        &out,
+        plan.standbys.empty() ? "\nIf this cluster has a standby, it"
+                              : absl::StrCat("\nThis cluster has a standby (cluster ",
+                                             Ids(plan.standbys), "), which"),
+        " may have writes that a recovery loses.\n"
         "To keep them, run kvctl standby promote --replace-primary against the standby instead.\n"
         "After a recovery, the standby stops and keeps them: its kvctl health tells how to save "
         "them.\n");
