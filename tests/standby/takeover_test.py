@@ -1,6 +1,7 @@
 """The roles of two clusters after a promotion, as operators, probes and watchers see them."""
 import os
 import pty
+import select
 import shutil
 import subprocess
 import unittest
@@ -53,12 +54,15 @@ class Takeover(unittest.TestCase):
         watch = primary.spawn(*primary.kvctl(), "watch", "order/", "--since", version, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         etcd = Caller(primary.address(("etcd", 1)))
+        etcd_watch = etcd.stream("Watch.Watch", [{"create_request": {"key": b"a"}}])
+        self.assertTrue(next(etcd_watch).created)
         standby.thaw()
         successor = f"replaced by cluster {cluster_id(standby)} at {standby.address()}"
         self.assertRegex(watch.communicate(timeout=60)[0], f"only here(?s:.*){successor}")
         for words in (["put", "a", "b"], ["get", "order/1"], ["get", "order/1", "--stale"],
                       ["scan"], ["sql", "SELECT * FROM \"order/\""]):
             self.assertIn(successor, primary.refusal(*words), words)
+        self.assertIn(successor, next(etcd_watch).cancel_reason)
         with self.assertRaisesRegex(grpc.RpcError, successor):
             etcd.call("KV.Range", key=b"a")
         self.assertEqual(probe(primary.port(("etcd", 1)), "/health"),
@@ -69,7 +73,10 @@ class Takeover(unittest.TestCase):
         self.assertEqual([primary.troubles(), standby.troubles()], [{"cluster-replaced"}, set()])
         self.assertIn("order/2", primary.ctl("diff", "--since", version))
         self.assertIn("only here", primary.ctl("export", "-"))
+        self.assertIn("only here",
+                      primary.ctl("export", "-", "--prefix", "order/", "--format", "text"))
         primary.ctl("backup", "create", primary.home / "backups")
+        self.assertIn(successor, primary.refusal("restore", primary.home / "backups"))
         third = self.enterContext(Site(1))
         self.assertIn("has been replaced", third.refusal("standby", "follow", primary.addresses()))
         standby.ctl("put", "order/3", "paid")
@@ -110,21 +117,26 @@ class Takeover(unittest.TestCase):
         pods = Caller(primary.address(("etcd", 1))).call("KV.Range", key=b"pod").kvs
         self.assertEqual([pod.value for pod in pods], [b"running"])
 
-    def promote_on_a_terminal(self, answer):
+    def await_on_a_terminal(self, words, typed, expected):
         keyboard, terminal = pty.openpty()
         self.addCleanup(os.close, keyboard)
         self.addCleanup(os.close, terminal)
-        os.write(keyboard, answer)
-        subprocess.run(list(map(str, [*self.standby.kvctl(), "standby", "promote"])), timeout=60,
-                       stdin=terminal, stdout=terminal, stderr=terminal, check=False)
-        return os.read(keyboard, 4096).decode()
+        os.write(keyboard, typed)
+        self.standby.environment["HOME"] = str(self.standby.home)  # for the shell's history
+        self.standby.spawn(*self.standby.kvctl(), *words,
+                           stdin=terminal, stdout=terminal, stderr=terminal)
+        shown = b""
+        while expected not in shown:
+            self.assertTrue(select.select([keyboard], [], [], 60)[0], shown)
+            shown += os.read(keyboard, 4096)
 
     def test_a_drill_is_reported_by_both_clusters_and_stops_neither(self):
         primary, standby = self.primary, self.standby
         until(lambda: standby.role()["primary_responds"])
-        self.assertIn("was not confirmed", self.promote_on_a_terminal(b"n\n"))
+        self.await_on_a_terminal(["standby", "promote"], b"n\n", b"was not confirmed")
+        self.await_on_a_terminal(["shell"], b"standby promote\nn\n", b"was not confirmed")
         self.assertEqual(standby.role()["state"], "FOLLOWING")
-        self.promote_on_a_terminal(b"y\n")
+        self.await_on_a_terminal(["standby", "promote"], b"y\n", b"promoted at")
         until(lambda: primary.troubles() == standby.troubles() == {"two-primaries"})
         primary.ctl("put", "order/2", "paid")
         # The promoted cluster has no write of its own, so it is the older one.
@@ -148,6 +160,7 @@ class Takeover(unittest.TestCase):
         primary.start(1)
         until(lambda: "only copy" in standby.ctl("health", code=None))
         until(lambda: "standby-ahead" in primary.troubles())
+        self.assertIn("has the only copy", primary.ctl("recover", "--plan"))
         primary.ctl("put", "order/3", "paid")
         self.assertIn("--discard-cluster",
                       standby.refusal("standby", "follow", primary.addresses(), "--discard"))
