@@ -109,6 +109,8 @@ class Targets(TargetTest):
             objects = dict(target)
             for command in ("create", "schedule"):
                 self.assertIn("cluster", self.other.ctl("backup", command, target, code=5))
+            self.assertIn("belongs to cluster",
+                          self.other.ctl("backup", "prune", target, "--keep", 1, code=5))
             self.assertNotIn(str(target), self.other.schedules())
             self.assert_restores(self.other, target, self.source.ctl("scan"))
             self.assertTrue(dict(target) == objects)

@@ -8,6 +8,7 @@
 #include "client/tools/targets/maintenance.h"
 #include "client/tools/targets/target_checks.h"
 #include "kvd/v1/controller.grpc.pb.h"
+#include "proto/archive/marker.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -36,7 +37,19 @@ void ListBackups(const Context& context, const BackupTarget& target) {
   }
 }
 
+// A cluster may only read a target that another one has claimed.
+void RequireOwnTarget(const Context& context, const BackupTarget& target) {
+  if (!target.remote()) return;
+  const backup::Marker marker = OrFail(backup::ReadMarker(target.archive().objects.get()));
+  const uint64_t cluster = OrFail(context.cluster().Members()).cluster_id();
+  if (marker.token() == 0 || marker.cluster_id() == cluster) return;
+  throw Failure{absl::FailedPreconditionError(
+      absl::StrCat(Escape(target.name()), " belongs to cluster ", marker.cluster_id(),
+                   ", and this is cluster ", cluster, "; nothing was deleted"))};
+}
+
 void ShowPruneDryRun(const Context& context, const BackupTarget& target, uint64_t keep) {
+  RequireOwnTarget(context, target);
   std::vector<backup::Link> links = target.List();
   std::set<std::string> folders;
   OrFail(backup::PruneLinks(target.archive(), links, keep, &folders).status());
@@ -50,6 +63,7 @@ void ShowPruneDryRun(const Context& context, const BackupTarget& target, uint64_
 }
 
 void PruneBackups(const Context& context, const BackupTarget& target, uint64_t keep) {
+  RequireOwnTarget(context, target);
   // First, so that backups continue while this waits for a restore.
   auto no_restore =
       backup::FileLock::ForRemoving(target.remote() ? "" : target.name(), PrintBackupNote);
