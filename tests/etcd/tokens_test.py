@@ -92,8 +92,16 @@ class Tokens(unittest.TestCase):
         until(lambda: native.call("Access.Login", user="bob",
                                   password=PASSWORD.encode()).seconds == 5)
         token = self.log_in("bob")
-        until(lambda: rpc.Caller(self.cluster.address(1), self.cluster.certs, token=token)
-              .code("Kv.Get", key=b".etcd:k") == REFUSED)
+        in_use = self.at(1, token)
+
+        def has_expired():
+            in_use.call("Cluster.MemberList")
+            return rpc.Caller(self.cluster.address(1), self.cluster.certs, token=token).code(
+                "Kv.Get", key=b".etcd:k") == REFUSED
+        until(has_expired)
+        # Its use has extended the token at this store only.
+        after_its_end = self.grant(token)
+        later = self.grant(self.log_in("bob"))
         for n in self.cluster.nodes():
             self.cluster.kill(n)
             self.cluster.start(n)
@@ -101,7 +109,8 @@ class Tokens(unittest.TestCase):
             caller = self.at(n, token)
             first, = until(lambda: {caller.code("Lease.LeaseKeepAlive", ID=own)} - {"UNAVAILABLE"})
             self.assertEqual(first, "OK")
-            self.check_only_renews(caller, own, foreign)
+            self.check_only_renews(caller, own, later, foreign)
+            self.assertEqual(caller.call("Lease.LeaseKeepAlive", ID=after_its_end).TTL, 900)
         until(lambda: self.root.code("KV.Range", key=b"k") == "OK")
 
     def test_only_the_members_and_the_status_need_no_login(self):

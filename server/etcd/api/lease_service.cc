@@ -5,13 +5,26 @@
 #include <optional>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "server/auth/rules.h"
 #include "server/etcd/api/lease_access.h"
 #include "server/etcd/api/services.h"
 #include "server/etcd/requests/check_request.h"
 #include "server/group/etcd/errors.h"
+#include "server/group/etcd/lease_credential.h"
 
 namespace kvd::etcd {
 namespace {
+
+// `token` is empty, or the gate has verified it. server/auth/rules.h has its format.
+LeaseCredential CredentialOf(const acl::Rights& user, const std::string& token) {
+  LeaseCredential credential{.password = static_cast<uint32_t>(user.credential()) | 1};
+  const std::vector<std::string> parts = absl::StrSplit(token, ':');
+  if (uint64_t end_ms = 0; parts.size() > 1 && absl::SimpleAtoi(parts[1], &end_ms))
+    credential.token_end_s = static_cast<uint32_t>(end_ms / 1000);
+  return credential;
+}
 
 void OnGrant(const pb::LeaseGrantRequest& request, const ExchangePtr& x) {
   if (request.ttl() > kLeaseSecondsMax)
@@ -98,8 +111,9 @@ class KeepAliveStream : public Exchange {
     const service::Peer& peer = caller().peer;
     if (peer.former_user != nullptr) {
       query.set_lease_owner(peer.former_user->owner());
-      // A token of an earlier password must not renew the leases that were granted since.
-      if (peer.superseded) query.set_excluded_credential(peer.former_user->credential());
+      LeaseCredential credential = CredentialOf(*peer.former_user, peer.token);
+      if (!peer.superseded) credential.password = 0;
+      query.set_excluded_credential(credential.Encode());
     } else if (!MayUseAllKeys(peer, api().view().prefix, acl::Right::kWrite)) {
       if (!has_owners) return RenewByKeys(query.keep_alive().id(), slot);
       query.set_lease_owner(peer.rights->owner());
@@ -177,7 +191,7 @@ void GrantLease(pb::LeaseGrantRequest request, Exchange* exchange, KeyspaceClien
   const acl::Rights* user = exchange->caller().peer.rights.get();
   if (user != nullptr && client->view().leases_have_owners) {
     command.set_lease_owner(user->owner());
-    command.set_lease_credential(user->credential());
+    command.set_lease_credential(CredentialOf(*user, exchange->caller().peer.token).Encode());
   }
   client->Write(command, std::move(done));
 }

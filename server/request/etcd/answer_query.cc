@@ -3,6 +3,7 @@
 #include "proto/foundation/base/budget.h"
 #include "proto/types/etcd_keyspace.h"
 #include "server/group/etcd/errors.h"
+#include "server/group/etcd/lease_credential.h"
 #include "server/group/etcd/range_listing.h"
 #include "server/group/etcd/transaction.h"
 #include "server/request/etcd/read_events.h"
@@ -87,8 +88,10 @@ absl::Status ReadTxn(const EtcdQuery& query, const KeyspaceReader& reader, EtcdA
 
 bool MayRenew(const EtcdQuery& query, const LeaseRecord& lease) {
   if (query.lease_owner().empty()) return true;
-  return lease.owner == query.lease_owner() &&
-         !(query.has_excluded_credential() && lease.credential == query.excluded_credential());
+  if (lease.owner != query.lease_owner()) return false;
+  return !query.has_excluded_credential() ||
+         !LeaseCredential::Decode(query.excluded_credential())
+              .Excludes(LeaseCredential::Decode(lease.credential), lease.granted);
 }
 
 void KeepAlive(const EtcdQuery& query, shard::DataGroup* group, MonotonicTime now,
