@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/kvctl/common/time_option.h"
@@ -13,6 +12,7 @@
 #include "client/kvctl/kv/tuple_text.h"
 #include "client/kvctl/text/format.h"
 #include "client/lib/connection/time_max.h"
+#include "proto/types/error_rules.h"
 #include "proto/types/key_range.h"
 
 namespace kvd::kvctl {
@@ -67,7 +67,7 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
       first->resolved > options.after || std::chrono::steady_clock::now() < end)
     return first;
   if (absl::Status obstacle = FindObstacle(context, options);
-      absl::StrContains(obstacle.message(), "has reached its limit"))
+      ActionFor(obstacle) == ErrorAction::kWait)
     return obstacle;
   return absl::DeadlineExceededError(absl::StrCat("no store responded within ", context.timeout_ms,
                                                   " ms at ", absl::StrJoin(context.addresses, ", "),

@@ -9,6 +9,7 @@
 #include "client/lib/kv/convert.h"
 #include "client/lib/kv/leased_rows.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "proto/foundation/base/status_message.h"
 #include "proto/foundation/encoding/crc32c.h"
 #include "proto/foundation/runtime/backoff.h"
 #include "proto/types/error.h"
@@ -166,13 +167,16 @@ class StreamScanner : public LeaseAwareScanner {
     constexpr Backoff kScanBackoff{milliseconds(20), milliseconds(500)};
     // The last attempt may have had no time, and would hide the cause.
     if (failures_ == 0 || !absl::IsDeadlineExceeded(status))
-      last_error_ = absl::StrCat(address_, ": ", status.message());
+      last_error_ = WithMessage(status, address_, ": ", status.message());
     if (!IsResumable(status) && !FollowsFailover(status)) {
       Fail(status);
     } else if (std::chrono::steady_clock::now() >= page_end_) {
-      Fail(absl::DeadlineExceededError(
-          absl::StrCat("no store returned the scan's next page within ", page_time_.count(),
-                       " ms; last: ", last_error_)));
+      // The reason distinguishes a store that refuses the scan from one that does not respond.
+      const bool refused = ActionFor(last_error_) == ErrorAction::kWait;
+      Fail(WithReason(absl::DeadlineExceededError(
+                          absl::StrCat("no store returned the scan's next page within ",
+                                       page_time_.count(), " ms; last: ", last_error_.message())),
+                      refused ? ReasonOf(last_error_) : ErrorReason::kNone));
     } else {
       std::this_thread::sleep_for(kScanBackoff.Delay(failures_++));
     }
@@ -187,7 +191,7 @@ class StreamScanner : public LeaseAwareScanner {
   v1::ScanResponse page_;
   int position_ = 0;
   uint32_t failures_ = 0;  // since the last page
-  std::string last_error_;
+  absl::Status last_error_;
   uint64_t rows_ = 0;
   uint64_t forced_moves_ = 0;  // of the client, when the last stream was opened
   bool finished_ = false;
