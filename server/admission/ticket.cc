@@ -32,12 +32,13 @@ absl::Status Ticket::CheckBuffers(size_t more) const {
   if (owner().buffered_bytes < BufferShare() / 2 &&
       queue().buffered_ < queue().options_.buffer_bytes)
     return absl::OkStatus();
-  return BusyError(
-      absl::StrCat("the open calls and unread responses of this ",
-                   owner().kind == OwnerKind::kUser ? "user" : "client", " hold ",
-                   owner().buffered_bytes, " bytes and need ", more, " more; the limit is ",
-                   BufferShare(), ", a share of the store's memory (--memory-mb)"),
-      kRetryMillis);
+  // The owner of forwarded requests has no name here.
+  const Holding held{connection_->holder.empty() ? "this client" : connection_->holder,
+                     "buffer-bytes", owner().buffered_bytes, BufferShare()};
+  return BusyError(absl::StrCat(held.LimitText(), ": its open calls and unread responses hold ",
+                                held.count, " bytes and need ", more,
+                                " more; the limit is a share of the store's memory (--memory-mb)"),
+                   kRetryMillis);
 }
 
 void Ticket::ReturnBuffers(size_t bytes) {

@@ -142,6 +142,7 @@ absl::Status Server::Parts::Serve(std::unique_ptr<service::HttpServer> http) {
                                  security.get(),
                                  &stalls,
                                  InstallAdmission(options, on, group_loops, holdings, &connections),
+                                 BufferBytesOf(options),
                                  &connections,
                                  &backups->targets()};
   services = std::make_unique<StoreServices>(sources);

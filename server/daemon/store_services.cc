@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <map>
 #include <string>
 
 #include "absl/strings/str_join.h"
@@ -20,14 +21,36 @@ void LogRecovered(const v1::RecoverGroupRequest& request, const v1::GroupStatus&
       absl::StrJoin(request.gone_stores(), ","), request.last_index());
 }
 
-std::vector<Holding> AllHoldings(const admission::Holdings* of_store, node::Node* node) {
+using Queues = std::vector<admission::RequestQueue*>;
+
+// Each loop divides its own buffers, so a holder is listed with the loop on which it uses most.
+std::map<std::string, Holding> BufferHoldings(const Queues& queues, size_t buffer_bytes) {
+  std::map<std::string, Holding> held;
+  for (const admission::RequestQueue* queue : queues) {
+    size_t used = 0;
+    for (const auto& [name, owner] : queue->table().owners()) used += owner->buffered_bytes;
+    for (const auto& [name, owner] : queue->table().owners()) {
+      const size_t own = owner->buffered_bytes;
+      if (own == 0 || owner->kind == admission::OwnerKind::kForwarded || owner->connections.empty())
+        continue;
+      const std::string& holder = owner->connections.begin()->second->holder;
+      if (own <= held[holder].count) continue;
+      held[holder] = {holder, "buffer-bytes", own,
+                      ShareOf(buffer_bytes / queues.size(), used - own)};
+    }
+  }
+  return held;
+}
+
+std::vector<Holding> AllHoldings(const Queues& queues, size_t buffer_bytes, node::Node* node) {
   std::vector<Holding> all = node->ListHoldings();
-  for (Holding& one : of_store->List()) all.push_back(std::move(one));
+  all.append_range(queues.front()->holdings().List());
+  for (auto& [holder, one] : BufferHoldings(queues, buffer_bytes)) all.push_back(std::move(one));
   return all;
 }
 
 auto HoldingsOf(const StoreServices::Sources& sources) {
-  return std::bind_front(AllHoldings, &sources.requests.front()->holdings(), sources.node);
+  return std::bind_front(AllHoldings, sources.requests, sources.buffer_bytes, sources.node);
 }
 
 service::ClusterService::Options ClusterOptionsOf(const StoreServices::Sources& sources) {

@@ -52,6 +52,7 @@ class StoreServices {
     const StoreSecurity* security;
     const StallDetector* stalls;
     std::vector<admission::RequestQueue*> requests;  // of all loops
+    size_t buffer_bytes;                             // of those queues together
     service::ClientConnections* connections;
     const backup::AllowedTargets* targets;
   };

@@ -1,6 +1,7 @@
 #include "server/node/node.h"
 
 #include "absl/strings/str_cat.h"
+#include "mapreduce/coordinator/state/admission.h"
 #include "proto/foundation/runtime/running_loop.h"
 #include "proto/types/error.h"
 #include "server/backup/agent/agent.h"
@@ -10,6 +11,7 @@
 #include "server/cluster/standby/group_role.h"
 #include "server/cluster/standby/primary_call.h"
 #include "server/controller/bulk/bulk_role.h"
+#include "server/controller/jobs/jobs_role.h"
 #include "server/node/node_job_input.h"
 
 namespace kvd::node {
@@ -171,6 +173,7 @@ std::vector<Holding> Node::ListHoldings() {
   }
   if (controller() != nullptr && controller()->ready()) {
     for (auto& [user, holding] : bulk()->machine().Holdings()) all.push_back(std::move(holding));
+    all.append_range(jobs::ListOpenJobs(jobs()->state()));
   }
   return all;
 }

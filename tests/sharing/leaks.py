@@ -1,5 +1,6 @@
 """The objects that a client can hold at a store, and a way to leak each kind."""
 import contextlib
+import functools
 import http.client
 import itertools
 import json
@@ -27,9 +28,10 @@ class RefusedError(Exception):
 class Client(contextlib.ExitStack):
     """A user at the first store of a cluster with TLS. It holds its objects until it is closed."""
 
-    def __init__(self, stores: Any, user: str) -> None:
+    def __init__(self, stores: Any, user: str, key_bytes: int = 0) -> None:
+        """With longer keys, fewer watches reach the limit."""
         super().__init__()
-        self.stores, self.user = stores, user
+        self.stores, self.user, self.key_bytes = stores, user, key_bytes
         self.own = stores.certs / f"user-{user}"
         self.tls = ssl.create_default_context(cafile=stores.certs / "ca.crt")
         self.tls.load_cert_chain(self.own / "tls.crt", self.own / "tls.key")
@@ -61,7 +63,7 @@ class Client(contextlib.ExitStack):
         return connection
 
     def key(self) -> bytes:
-        return f"{self.user}/leak/{next(NUMBERS):08}".encode()
+        return f"{self.user}/leak/{next(NUMBERS):08}".encode().ljust(self.key_bytes, b"-")
 
     def range(self) -> dict[str, bytes]:
         key = self.key()
@@ -158,6 +160,30 @@ def http_calls(client: Client, count: int) -> None:
             check_response(connection)
 
 
+def waits(client: Client, count: int, operation: str) -> None:
+    """Only a refused call has a response before that of the read which follows them."""
+    caller = client.connect()
+    lease = caller.call("Kv.Lease", action="GRANT", ttl_ms=DAY_S * 1000).leases[0].lease_id
+    client.callback(client.stores.ctl, "lease", "revoke", lease)
+    request = {"name": client.key(), "lease_id": lease}
+    if operation == "acquire":
+        caller.call("Kv.Acquire", **request)
+    items = [{"id": n + 1, operation: {**request, "wait": {"ms": 60_000}}} for n in range(count)]
+    check_items(client.open(caller, "Kv.Pipeline",
+                            {"items": [*items, {"get": {"key": client.key()}}]}), 1)
+
+
+def dry_runs(client: Client, count: int) -> None:
+    """The store executes them one after the other, so the last one is awaited first."""
+    caller, key = client.connect(), client.key()
+    caller.call("Kv.Put", key=key)
+    spec = {"name": "leak", "inputs": [{"prefix": key}],
+            "map": {"lua": "function map(k, v) for i = 1, 5000000 do k = v end end"}}
+    calls = [client.keep(caller.stream("Jobs.DryRun", [{"spec": spec}])) for _ in range(count)]
+    for call in reversed(calls):
+        next(call)
+
+
 def leases(client: Client, count: int) -> None:
     grants = [{"id": n + 1, "lease": {"action": "GRANT", "ttl_ms": DAY_S * 1000}}
               for n in range(count)]
@@ -201,6 +227,9 @@ KINDS: dict[str, tuple[str, Create, int]] = {
     "etcd watches": ("watches", etcd_watches, 2000),
     "HTTP streams": ("http-streams", http_streams, 10),
     "HTTP calls": ("http-calls", http_calls, 20),
+    "waits for locks": ("buffer-bytes", functools.partial(waits, operation="acquire"), 1000),
+    "waits for queues": ("buffer-bytes", functools.partial(waits, operation="take"), 1000),
+    "dry runs": ("dry-runs", dry_runs, 6),
     "bulk changes": ("bulk-changes", bulk_changes, 10),
     "leases": ("leases", leases, 1000),
     "etcd leases": ("etcd-leases", etcd_leases, 2000),

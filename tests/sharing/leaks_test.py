@@ -4,10 +4,12 @@ import http.client
 import pathlib
 import re
 import ssl
+import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from leaks import KINDS, PASSWORD, Client, grpc_connections, leak, silent_connections
-from rpc import as_user
+from rpc import Caller, as_user
 from stores import Cluster, run, until
 
 MEMORY_MB = 256
@@ -33,7 +35,7 @@ class Leaks(unittest.TestCase):
     def setUpClass(cls):
         cls.store = cls.enterClassContext(Store(1, "--memory-mb", MEMORY_MB, tls=True))
         cls.store.issue("--users", "leaky,quiet,limited")
-        cls.store.ctl("role", "grant", "all", "read,write", "")
+        cls.store.ctl("role", "grant", "all", "read,write,job", "")
         password = cls.store.home / "password"
         password.write_text(PASSWORD)
         for user in ("leaky", "quiet", "limited"):
@@ -66,41 +68,46 @@ class Leaks(unittest.TestCase):
         owner = self.owner()
         return {one.kind: one for one in owner.holdings} if owner else {}
 
-    def run_kvctl(self, *words):
+    def run_kvctl(self, command):
         kvctl = self.store.kvctl("leaky")
-        return run(kvctl[0], "--timeout-ms", 3000, *kvctl[3:], *words, code=3)
+        return run(kvctl[0], "--timeout-ms", 3000, *kvctl[3:], *command.split(), code=3)
 
     def peak_mb(self):
         status = pathlib.Path(f"/proc/{self.store.processes[1].pid}/status").read_text()
         return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) >> 10
 
-    def check_others_are_served(self, create):
+    def check_others_are_served(self, create, count=5):
         with Client(self.store, "quiet") as quiet:
-            create(quiet, 5)
+            create(quiet, count)
             caller, key = quiet.connect(), quiet.key()
             caller.call("Kv.Put", key=key, value=b"1")
             self.assertEqual(caller.call("Kv.Get", key=key).version.value, b"1")
         self.assertNotIn("leaky", self.page("/readyz"))
         self.assertLess(self.peak_mb(), MEMORY_MB)
 
+    def troubles(self):
+        return "\n".join(one.what for one in self.admin.call("Cluster.ListTroubles").troubles)
+
     def check_reports(self, limit):
         held = self.held()[limit]
         self.assertGreater(held.count, 0.9 * held.limit)
         self.assertRegex(self.page("/metrics", Client(self.store, "admin").tls),
                          rf'kvd_client_held{{kind="{limit}",owner="user:leaky"}} [1-9]')
-        troubles = self.admin.call("Cluster.ListTroubles").troubles
-        self.assertRegex("\n".join(one.what for one in troubles), rf"user:leaky has \d+ {limit} ")
+        self.assertRegex(self.troubles(), rf"user:leaky has \d+ {limit} ")
 
     def check_leak(self, kind):
         limit, create, _ = KINDS[kind]
         rejected = self.rejected()
-        with self.subTest(kind), Client(self.store, "leaky") as leaky:
+        with self.subTest(kind), Client(self.store, "leaky", key_bytes=250) as leaky:
             self.assertRegex(leak(leaky, kind), f"user:leaky has reached its limit on {limit},")
             self.assertGreater(self.rejected(), rejected)
-            self.check_reports(limit)
-            self.check_others_are_served(create)
-            for words in COMMANDS.get(kind, ()):
-                self.assertIn(f"limit on {limit}", self.run_kvctl(*words.split()))
+            # Dry runs are few, and end too soon for a report.
+            if limit != "dry-runs":
+                self.check_reports(limit)
+            self.check_others_are_served(create, 1 if limit == "dry-runs" else 5)
+            with ThreadPoolExecutor() as pool:
+                for output in pool.map(self.run_kvctl, COMMANDS.get(kind, ())):
+                    self.assertIn(f"limit on {limit}", output)
 
     def test_each_leak_is_refused_and_hurts_only_its_owner(self):
         connections = [kind for kind in KINDS if KINDS[kind][0] == "connections"]
@@ -120,6 +127,22 @@ class Leaks(unittest.TestCase):
             for kind in ("HTTP connections", "connections of logins"):
                 self.check_others_are_served(KINDS[kind][1])
 
+    def test_the_polls_of_one_owner_leave_room_for_other_watches(self):
+        """Only a store may send polls. A user's watch would report the refusal only after 15 s."""
+        peer = Caller(self.store.address(1), self.store.certs, self.store.store_tls)
+        poll = {"key": b"idle", "watch": {"range": {"start": b"idle", "end": b"idlf"}}}
+        now = peer.call("Kv.Pipeline", items=[{"changes": poll}]).items[0].changes
+        poll |= {"from": now.upto, "shards": now.shards, "wait_ms": 60_000}
+        with peer.channel, Client(self.store, "quiet") as quiet:
+            polls = quiet.open(peer, "Kv.Pipeline", *[{"items": [{"changes": poll}] * 1000}] * 7)
+            self.assertIn("limit on watch-polls", next(polls).items[0].error.message)
+            caller, watched = quiet.connect(), quiet.range()
+            watch = quiet.keep(caller.stream("Kv.Watch", [{"range": watched}]))
+            next(watch)
+            caller.call("Kv.Put", key=watched["start"])
+            self.assertTrue(any(response.events for response in watch))
+        self.assertLess(self.peak_mb(), MEMORY_MB)
+
     def test_each_refusal_by_a_rate_limit_is_counted(self):
         self.store.ctl("user", "set", "limited", "--requests-per-second", 1)
         with Client(self.store, "limited") as client:
@@ -132,8 +155,12 @@ class Leaks(unittest.TestCase):
         self.assertGreater(refused, 0)
         self.assertEqual(self.rejected("limited"), refused)
 
-    def test_the_longest_deadline_binds_a_job_that_names_none(self):
+    def test_the_limits_of_jobs_bind_a_query_that_names_no_deadline(self):
+        self.store.ctl("job", "setting", "set", "jobs-open-max", 1)
+        series = "generate_series(1, 1000000)"
+        query = self.store.spawn(*self.store.kvctl("leaky"), "sql",
+                                 f"SELECT count(*) FROM {series} a, {series} b WHERE a + b = 7",
+                                 stderr=subprocess.PIPE, text=True)
+        until(lambda: "user:leaky has 1 jobs at store 1, and its limit is 1" in self.troubles())
         self.store.ctl("job", "setting", "set", "job-deadline-max-s", 1)
-        series = "generate_series(1, 100000)"
-        self.assertIn("(job-deadline-max-s)", self.store.ctl(
-            "sql", f"SELECT count(*) FROM {series} a, {series} b WHERE a + b = 7", code=None))
+        self.assertIn("(job-deadline-max-s)", query.communicate(timeout=60)[1])

@@ -3,17 +3,28 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/foundation/names/user_names.h"
 #include "proto/types/error.h"
 
 namespace kvd::jobs {
 namespace {
 
-bool IsBelowEqualShare(const State& state, const std::string& submitter, uint64_t limit) {
-  std::map<std::string_view, uint64_t> open = {{submitter, 0}};
+std::map<std::string, uint64_t> OpenBySubmitter(const State& state) {
+  std::map<std::string, uint64_t> open;
   for (const auto& [id, entry] : state.jobs()) {
     if (!IsOver(entry.job.state)) ++open[entry.spec->submitter];
   }
-  return open[submitter] < std::max<uint64_t>(limit / open.size(), 1);
+  return open;
+}
+
+uint64_t EqualShare(uint64_t limit, size_t submitters) {
+  return std::max<uint64_t>(limit / submitters, 1);
+}
+
+bool IsBelowEqualShare(const State& state, const std::string& submitter, uint64_t limit) {
+  std::map<std::string, uint64_t> open = OpenBySubmitter(state);
+  const uint64_t own = open[submitter];
+  return own < EqualShare(limit, open.size());
 }
 
 }  // namespace
@@ -26,6 +37,19 @@ absl::Status CheckOpenJobs(const State& state, const std::string& submitter, boo
   return BusyError(
       absl::StrCat("there are ", open, " unfinished jobs, the limit (jobs-open-max) is ", limit),
       1'000);
+}
+
+std::vector<Holding> ListOpenJobs(const State& state) {
+  const uint64_t limit = state.settings()[Setting::kJobsOpenMax], all = state.CountOpen();
+  const std::map<std::string, uint64_t> open = OpenBySubmitter(state);
+  std::vector<Holding> held;
+  held.reserve(open.size());
+  for (const auto& [submitter, own] : open) {
+    const uint64_t left = limit - std::min(limit, all - own);
+    held.push_back({HolderOfUser(NameOfOwner(submitter)), "jobs", own,
+                    std::max(left, EqualShare(limit, open.size()))});
+  }
+  return held;
 }
 
 RunningJobs::RunningJobs(const State& state, bool shares)

@@ -4,13 +4,17 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "mapreduce/coordinator/state/state.h"
+#include "proto/foundation/base/share.h"
 
 namespace kvd::jobs {
 
 // A Busy error if jobs-open-max allows the submitter no further job.
 absl::Status CheckOpenJobs(const State& state, const std::string& submitter, bool shares);
+// The unfinished jobs of each submitter, and the number at which CheckOpenJobs refuses it.
+std::vector<Holding> ListOpenJobs(const State& state);
 
 // The jobs that count towards jobs-at-once, at the time of construction.
 class RunningJobs {

@@ -19,6 +19,10 @@ std::shared_ptr<admission::Holdings> MakeHoldings(const ServerOptions& options) 
   return std::make_shared<admission::Holdings>(most);
 }
 
+size_t BufferBytesOf(const ServerOptions& options) {
+  return MemoryShare(options, admission::QueueOptions().buffer_bytes, 4);
+}
+
 std::vector<admission::RequestQueue*> InstallAdmission(
     const ServerOptions& options, CqLoop* store_loop, std::vector<CqLoop*> group_loops,
     std::shared_ptr<admission::Holdings> holdings, service::ClientConnections* connections) {
@@ -27,7 +31,7 @@ std::vector<admission::RequestQueue*> InstallAdmission(
   admission::QueueOptions queue;
   queue.bytes_each = MemoryShare(options, queue.bytes_each, 64 * queue.requests);
   queue.working_bytes = MemoryShare(options, queue.working_bytes, 8) / loops.size();
-  queue.buffer_bytes = MemoryShare(options, queue.buffer_bytes, 4) / loops.size();
+  queue.buffer_bytes = BufferBytesOf(options) / loops.size();
   queue.holdings = std::move(holdings);
   queue.claim = std::bind_front(&service::ClientConnections::Claim, connections);
   queue.slow_after = milliseconds(options.slow_request_ms);

@@ -11,6 +11,9 @@ namespace kvd::server {
 
 std::shared_ptr<admission::Holdings> MakeHoldings(const ServerOptions& options);
 
+// The buffers of all loops together.
+size_t BufferBytesOf(const ServerOptions& options);
+
 // Gives each loop a queue, and returns the queues. `store_loop` may be one of `group_loops`.
 std::vector<admission::RequestQueue*> InstallAdmission(
     const ServerOptions& options, CqLoop* store_loop, std::vector<CqLoop*> group_loops,
