@@ -20,8 +20,8 @@ inline constexpr std::string_view kPlainTexts = "kvd.phrases ";
 // The same for a template's condition. A map function cannot set counters of the prefix "kvd.".
 inline constexpr std::string_view kComparedFigures = "sql.figures ";
 inline constexpr std::string_view kComparedPlainTexts = "sql.phrases ";
-// The subject is the position of a template's key of type numeric, a space, and a number of
-// decimals that a task has seen there; or kPaddedScale, if the task has seen a trailing zero.
+// The subject is the position of a template's typed key, a space, and the number of a CellForm that
+// a task has seen there; or kPaddedScale, if the task has seen an ambiguous cell.
 inline constexpr std::string_view kKeyScales = "sql.scale ";
 inline constexpr std::string_view kPaddedScale = "padded";
 // The subject is a JSON field that * has omitted: the records that have it. The data determines

@@ -50,10 +50,10 @@ void AddTextWarnings(const Counters& counters, std::vector<std::string>* warning
     // The padding is one of the three subjects.
     if (++scales[key] != 3 || !subjects.contains(key + std::string(mapreduce::kPaddedScale)))
       continue;
-    warnings->push_back(
-        absl::StrCat("key column ", key,
-                     "has numbers with different decimals, and keys such as 1.5 and 1.50 differ "
-                     "in a template; use kvctl sql, or number(X) in --select and in join-tables"));
+    warnings->push_back(absl::StrCat(
+        "key column ", key,
+        "has values in different forms, and keys such as 1.5 and 1.50, or true and TRUE, "
+        "differ in a template; use kvctl sql, or number(X) in --select and in join-tables"));
   }
 }
 

@@ -161,10 +161,46 @@ class Templates(unittest.TestCase):
             )
             self.assertRegex(done.stderr, "not a valid|invalid input")
 
-    def test_equal_keys_with_different_decimals_cause_a_warning(self):
-        for table, cells, warns in [("padded", "1.50 2.25", False), ("short", "1.5 2.25", False),
-                                    ("both", "1.5 1.50", True)]:
-            (file := self.cluster.home / "k.csv").write_text("k\n" + cells.replace(" ", "\n"))
-            self.cluster.ctl("import", file, "--prefix", f"{table}/")
-            done = self.run_kvctl("job", "run", "group-by", f"--input=prefix:{table}/", "-pkey=k")
-            self.assertEqual("different decimals" in done.stderr, warns, done.stderr)
+    def load(self, table, kind, cells):
+        rows = "".join(f"{n},{cell}\n" for n, cell in enumerate(cells, 1))
+        (file := self.cluster.home / "k.csv").write_text("id,k\n" + rows)
+        self.cluster.ctl("import", file, "--prefix", f"{table}/", f"--type=k={kind}")
+
+    def test_each_type_is_compared_as_in_sql(self):
+        for table, kind, cells, where in [
+            ("spans", "interval", ["9:05", "100:00", "5 days", "0:45"], "k > '10:00'"),
+            ("floats", "float8", ["NaN", "1e3", "2", "-Infinity"], "k > 5"),
+            ("zoned", "timestamptz", ["2024-03-10 08:00:00 EST", "2024-03-10 12:00:00 UTC"],
+             "k > '2024-03-10 12:30'"),
+            ("local", "timestamp", ["2024-03-10T08:00:00+01:00", "2024-03-10T07:30:00"],
+             "k >= '2024-03-10 07:45'"),
+            ("days", "date", ["2024-01-01 10:00", "2024-01-01", "2024-01-02"], "k = '2024-01-01'"),
+            ("codes", "bigint", ["007", "7", "+7", "8"], "k = 7"),
+            ("rates", "numeric", ["0.1", "0.10", "2"], "k > 0"),
+        ]:
+            self.load(table, kind, cells)
+            self.check("query", [table], {"select": "sum(id), distinct(k)", "where": where},
+                       f"SELECT sum(id), count(DISTINCT k) FROM {table} WHERE {where}")
+        self.check("query", ["zoned"], {"select": "id", "where": "k >= '2024-3'"},
+                   "SELECT id FROM zoned")
+        self.load("seven", "bigint", ["7"])
+        self.check("join-tables", ["codes", "seven"],
+                   {"left": "codes/", "right": "seven/", "left-on": "k", "right-on": "k",
+                    "left-select": "id", "right-select": "id"},
+                   "SELECT l.id, r.id FROM codes l JOIN seven r USING (k)")
+
+    def test_equal_keys_in_different_forms_cause_a_warning(self):
+        for number, (kind, cells, warns) in enumerate([
+            ("numeric", "1.50,2.25", False), ("numeric", "1.5,2.25", False),
+            ("numeric", "1.5,1.50", True), ("bigint", "0,7,123", False),
+            ("bigint", "007,123", False), ("bigint", "007,7", True),
+            ("boolean", "true,false", False), ("boolean", "Yes,No", False),
+            ("boolean", "true,TRUE", True), ("boolean", "true,t", True),
+            ("timestamp", "2024-01-05 10:00:00,2024-01-05 11:00:00.5", False),
+            ("timestamp", "2024-01-05 10:00:00,2024-01-05T10:00:00", True),
+        ]):
+            self.load(f"keys{number}", kind, cells.split(","))
+            done = self.run_kvctl("job", "run", "group-by", f"--input=prefix:keys{number}/",
+                                  "-pkey=k")
+            self.assertEqual("different forms" in done.stderr, warns, (cells, done.stderr))
+            self.assertNotIn("scale", done.stderr)

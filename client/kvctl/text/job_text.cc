@@ -11,6 +11,7 @@
 #include "client/kvctl/text/format.h"
 #include "client/kvctl/text/sql_text.h"
 #include "client/lib/jobs/job_convert.h"
+#include "mapreduce/interface/doubt_counters.h"
 #include "proto/foundation/encoding/utf8.h"
 #include "proto/types/timestamp.h"
 
@@ -142,9 +143,17 @@ std::string PhasesText(const v1::JobStatus& job) {
   return "\n" + Table(rows);
 }
 
+// The counters of the forms of keys only serve a warning.
+std::map<std::string, int64_t> ShownCounters(const v1::JobStatus& job) {
+  std::map<std::string, int64_t> counters(job.counters().begin(), job.counters().end());
+  std::erase_if(counters,
+                [](const auto& one) { return one.first.starts_with(mapreduce::kKeyScales); });
+  return counters;
+}
+
 std::string CountersText(const v1::JobStatus& job) {
-  if (job.counters().empty()) return "";
-  std::map<std::string, int64_t> sorted(job.counters().begin(), job.counters().end());
+  const std::map<std::string, int64_t> sorted = ShownCounters(job);
+  if (sorted.empty()) return "";
   Rows rows = {{"COUNTER", "VALUE"}};
   for (const auto& [name, value] : sorted) rows.push_back({Escape(name), std::to_string(value)});
   return "\n" + Table(rows);
@@ -278,8 +287,7 @@ std::string JobSummary(const v1::JobStatus& job) {
                     job.bad_count() == 1 ? " bad record" : " bad records", " (kvctl job show ",
                     job.job_id(), ")");
   }
-  std::map<std::string, int64_t> counters(job.counters().begin(), job.counters().end());
-  for (const auto& [name, value] : counters) {
+  for (const auto& [name, value] : ShownCounters(job)) {
     // The others count rows with nulls or without a field, which the user may not expect.
     bool routine = name.starts_with("kvd.") || name.starts_with("rows with ");
     if (value != 0 && !routine) absl::StrAppend(&out, "; ", Escape(name), ": ", value);

@@ -2,12 +2,21 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "mapreduce/functions/parsing/parameters.h"
 #include "mapreduce/sql/values/value.h"
 
 namespace kvd::mapreduce {
+
+// The way in which a cell spells its value. A column can have two texts for one value if its cells
+// have several forms and one of the cells is ambiguous.
+struct CellForm {
+  size_t number = 0;  // below 64
+  bool ambiguous = false;
+};
+CellForm FormOfCell(sql::Type type, std::string_view cell);
 
 class ColumnTypes {
  public:

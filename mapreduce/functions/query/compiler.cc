@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "mapreduce/dataflow/aggregate/number.h"
@@ -47,18 +48,43 @@ std::string ErrorOfCast(sql::Type type, const std::string& text) {
   return context.error;
 }
 
-// A cell that the type does not accept stays as it is.
-sql::ExpressionPtr NarrowedCell(sql::ExpressionPtr cell, sql::Type type) {
-  return Conversion("narrowed", sql::Type::kText, std::move(cell),
+// For a cell that a type of times accepts: whether it has the form 2030-01-31.
+bool IsPlainDay(std::string_view cell) {
+  return cell.size() == 10 && cell[4] == '-' && cell[7] == '-' && absl::ascii_isdigit(cell[9]);
+}
+// The same for 2030-01-31 23:59:00.
+bool IsPlainTime(std::string_view cell) {
+  return cell.size() == 19 && cell[13] == ':' && cell[16] == ':' && cell.substr(11, 2) < "24";
+}
+
+// Equal values of the type have one such text. A cell that the type does not accept stays as it is.
+sql::Value StandardText(sql::Type type, std::string_view cell, sql::Context& context) {
+  constexpr std::string_view kMidnight = " 00:00:00";
+  if (type == sql::Type::kDate && IsPlainDay(cell)) return sql::Value::Bytes(cell);
+  const sql::Value value = sql::ParseValue(type, cell, context);
+  if (!std::exchange(context.error, "").empty()) return sql::Value::Bytes(cell);
+  std::string form;
+  type == sql::Type::kNumeric ? AppendNumber(value, &form)
+                              : sql::AppendText(type, value, context, &form);
+  if (form.ends_with(kMidnight)) form.resize(form.size() - kMidnight.size());
+  return context.arena.Copy(form);
+}
+
+sql::ExpressionPtr StandardCell(sql::ExpressionPtr cell, sql::Type type) {
+  return Conversion("standard", sql::Type::kText, std::move(cell),
                     [type](std::string_view text, sql::Context& context) {
-                      constexpr std::string_view kMidnight = " 00:00:00";
-                      const sql::Value value = sql::ParseValue(type, text, context);
-                      if (!std::exchange(context.error, "").empty()) return sql::Value::Bytes(text);
-                      std::string form;
-                      IsTime(type) ? sql::AppendText(type, value, context, &form)
-                                   : AppendNumber(value, &form);
-                      if (form.ends_with(kMidnight)) form.resize(form.size() - kMidnight.size());
-                      return context.arena.Copy(form);
+                      return StandardText(type, text, context);
+                    });
+}
+
+// SQL reads more zones than ISO 8601 has, and its narrower types ignore the zone or the clock.
+sql::ExpressionPtr TimeText(const Operand& of) {
+  if (!IsTime(of.stored)) return of.Text();
+  return Conversion("time_text", sql::Type::kText, of.value,
+                    [type = of.stored](std::string_view text, sql::Context& context) {
+                      const bool is_plain =
+                          IsPlainDay(text) || (type != sql::Type::kDate && IsPlainTime(text));
+                      return is_plain ? sql::Value::Bytes(text) : StandardText(type, text, context);
                     });
 }
 
@@ -93,19 +119,27 @@ Operand Compiler::Any(const Syntax& syntax) {
 
 Operand Compiler::Key(const Syntax& syntax) {
   Operand key = Any(syntax);
-  decimal_keys_.emplace_back();
-  if (key.stored == sql::Type::kNumeric) decimal_keys_.back() = key.value->number;
+  typed_keys_.emplace_back();
+  if (key.stored != sql::Type::kUnknown) typed_keys_.back() = {key.value->number, key.stored};
   return key;
+}
+
+Operand Compiler::Value(const Syntax& syntax) {
+  Operand of = Any(syntax);
+  if (of.stored == sql::Type::kUnknown) return of;
+  return {Type::kCell, StandardCell(of.value, of.stored)};
 }
 
 Operand Compiler::JoinKey(const Syntax& syntax, sql::Type other) {
   Operand key = Key(syntax);
   const bool is_fraction = key.stored == sql::Type::kNumeric || key.stored == sql::Type::kDouble;
-  if (is_fraction ? other != sql::Type::kBigint
-                  : !IsTime(key.stored) || other != sql::Type::kDate || key.stored == other)
-    return key;
-  decimal_keys_.back().reset();
-  return {Type::kCell, NarrowedCell(key.value, is_fraction ? sql::Type::kNumeric : key.stored)};
+  const bool converts = is_fraction ? other == sql::Type::kBigint
+                        : key.stored == sql::Type::kBigint
+                            ? IsExactNumber(other) || other == sql::Type::kDouble
+                            : IsTime(key.stored) && other == sql::Type::kDate;
+  if (!converts) return key;
+  typed_keys_.back().reset();
+  return {Type::kCell, StandardCell(key.value, is_fraction ? sql::Type::kNumeric : key.stored)};
 }
 
 Operand Compiler::Number(const Syntax& syntax) {
@@ -142,8 +176,8 @@ sql::ExpressionPtr Compiler::AsInstant(const Syntax& syntax, const Operand& of,
     std::optional<absl::Time> time = LiteralTime(syntax);
     return time ? InstantConstant(*time) : UnknownInstant();
   }
-  if (period == nullptr) return ComparedInstant(of.Text(), dates_, syntax.text);
-  return CellInstant(of.Text(), dates_, of.type == Type::kCell ? period->parts : nullptr,
+  if (period == nullptr) return ComparedInstant(TimeText(of), dates_, syntax.text);
+  return CellInstant(TimeText(of), dates_, of.type == Type::kCell ? period->parts : nullptr,
                      syntax.text);
 }
 
@@ -175,8 +209,9 @@ std::optional<Operand> Compiler::CompareColumnWithDate(const Syntax& call, const
                  " looks like a date: set its format, as in -p dates=%d/%m/%Y, or compare texts "
                  "with text(X)");
   }
-  DateLiteral date{literal.text, LiteralTime(literal).value_or(absl::Time()), is_period, orders};
-  sql::ExpressionPtr order = DateOrTextOrder(cells.value, date, dates_, column.text);
+  DateLiteral date{literal.text, LiteralTime(literal).value_or(absl::Time()),
+                   is_period && !IsTime(cells.stored), orders};
+  sql::ExpressionPtr order = DateOrTextOrder(TimeText(cells), date, dates_, column.text);
   sql::ExpressionPtr zero = sql::MakeConstant(sql::Type::kBigint, sql::Value::Integer(0));
   return literal_first ? Comparison(call.text, zero, order) : Comparison(call.text, order, zero);
 }
@@ -193,22 +228,24 @@ std::optional<Operand> Compiler::CompareByTypes(const Syntax& call, const Operan
                               Readable(sides[own].text),
                               " has dates: write a date as '2030-01-31'"));
   }
-  // Dates are equal only if their texts are.
-  if (IsTime(left.stored) && IsTime(right.stored) &&
-      (HasOrder(call.text) || left.stored != sql::Type::kDate ||
-       right.stored != sql::Type::kDate)) {
+  if (IsTime(left.stored) && IsTime(right.stored)) {
+    if (!HasOrder(call.text) && left.stored == right.stored)
+      return Comparison(call.text, StandardCell(left.value, type), StandardCell(right.value, type));
     return Comparison(call.text, AsInstant(sides[0], left, nullptr),
                       AsInstant(sides[1], right, nullptr));
   }
-  if (type == sql::Type::kBoolean && (has_literal || left.stored == right.stored)) {
-    if (std::string error = has_literal ? ErrorOfCast(type, other.text) : ""; !error.empty())
+  const bool is_double = type == sql::Type::kDouble;
+  const bool has_constant = has_literal || (is_double && other.kind == Syntax::Kind::kNumber);
+  if ((type == sql::Type::kBoolean || type == sql::Type::kInterval || is_double) &&
+      (has_constant || left.stored == right.stored)) {
+    if (std::string error = has_constant ? ErrorOfCast(type, other.text) : ""; !error.empty())
       return Wrong(error);
     const sql::Function* cast = sql::FindCast(sql::Type::kText, type);
     return Comparison(call.text, sql::MakeCall(cast, {left.value}),
                       sql::MakeCall(cast, {right.value}));
   }
-  const bool is_number = IsExactNumber(type) || (type == sql::Type::kDouble && HasOrder(call.text));
-  if (!is_number || !(has_literal || (IsExactNumber(left.stored) && IsExactNumber(right.stored))))
+  auto is_number = [](sql::Type of) { return IsExactNumber(of) || of == sql::Type::kDouble; };
+  if (!is_number(type) || !(has_literal || (is_number(left.stored) && is_number(right.stored))))
     return std::nullopt;
   if (!has_literal || ParseNumber(other.text).ok())
     return Comparison(call.text, AsNumeric(sides[0], left), AsNumeric(sides[1], right));

@@ -39,8 +39,10 @@ class Compiler {
   Operand Any(const Syntax& syntax);
   Operand Number(const Syntax& syntax);
   Operand Truth(const Syntax& syntax);
-  // A key that is joined with a column of the type `other`. If that type is narrower, equal values
-  // get its form: 7.0 becomes 7, and a timestamp at midnight becomes a date.
+  // For a result that does not show the cell: equal values of a typed column get one text.
+  Operand Value(const Syntax& syntax);
+  // A key that is joined with a column of the type `other`. If either is bigint or date, equal
+  // values get its form: 7.0 and 007 become 7, and a timestamp at midnight becomes a date.
   Operand JoinKey(const Syntax& syntax, sql::Type other);
   // A key of a group or a join, which is compared as text.
   Operand Key(const Syntax& syntax);
@@ -49,9 +51,10 @@ class Compiler {
   const absl::Status& status() const { return status_; }
   // The columns that the expressions read.
   const std::vector<std::string>& columns() const { return columns_; }
-  // For each key so far: its index in columns() if its type is numeric, in which equal values can
-  // have different texts.
-  const std::vector<std::optional<size_t>>& decimal_keys() const { return decimal_keys_; }
+  // For each key so far: its index in columns() and its type, if equal values can have different
+  // texts.
+  using TypedKey = std::optional<std::pair<size_t, sql::Type>>;
+  const std::vector<TypedKey>& typed_keys() const { return typed_keys_; }
   // The indexes in columns() of those that a comparison orders as text, although the user has not
   // written text(X).
   const std::vector<size_t>& ordered_texts() const { return ordered_texts_; }
@@ -79,7 +82,7 @@ class Compiler {
   const ColumnTypes types_;
   const bool reads_dates_ = true;
   std::vector<std::string> columns_;
-  std::vector<std::optional<size_t>> decimal_keys_;
+  std::vector<TypedKey> typed_keys_;
   std::vector<size_t> ordered_texts_;
   absl::Status status_;
 };

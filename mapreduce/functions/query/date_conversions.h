@@ -39,7 +39,7 @@ sql::ExpressionPtr PeriodText(sql::ExpressionPtr instant, const Period* period);
 struct DateLiteral {
   std::string text;
   absl::Time time;
-  bool is_period = false;  // a year, month or week
+  bool is_period = false;  // a year, month or week, and the cells may be other texts
   bool orders = false;     // the comparison is not = or !=
 };
 // Of type bigint: -1, 0 or 1 as the cell is below, equal to or above the literal.

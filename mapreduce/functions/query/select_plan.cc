@@ -36,7 +36,7 @@ Item CompileItem(const Syntax& syntax, Compiler* compiler) {
   };
   if (is("count", 0)) return {Kind::kCount, 0, {compiler->Any({Syntax::Kind::kText, "1"})}};
   if (is("count", 1)) return {Kind::kCount, 0, {compiler->Any(of[0])}};
-  if (is("distinct", 1)) return {Kind::kDistinct, 0, {compiler->Any(of[0])}};
+  if (is("distinct", 1)) return {Kind::kDistinct, 0, {compiler->Value(of[0])}};
   if (is("sum", 1)) return {Kind::kSum, 0, {compiler->Number(of[0])}};
   if (is("avg", 1)) return {Kind::kAverage, 0, {compiler->Number(of[0])}};
   if (is("median", 1)) return {Kind::kPercentile, 50, {compiler->Number(of[0])}};

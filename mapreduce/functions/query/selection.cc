@@ -123,9 +123,11 @@ Selection::Selection(ParameterReader* p, const std::string& parameter, const Com
     columns_.push_back({CounterName("nulls in ", side + name), name});
   }
   for (size_t column : compiler.ordered_texts()) columns_[column].sample.emplace();
-  for (size_t key = 0; key < compiler.decimal_keys().size(); ++key) {
-    if (const std::optional<size_t> column = compiler.decimal_keys()[key])
-      columns_[*column].key = key;
+  for (size_t key = 0; key < compiler.typed_keys().size(); ++key) {
+    if (const Compiler::TypedKey& typed = compiler.typed_keys()[key]) {
+      columns_[typed->first].key = key;
+      columns_[typed->first].type = typed->second;
+    }
   }
   batch_.columns.resize(columns_.size());
   results_.resize(expressions_.size());
@@ -184,9 +186,9 @@ absl::StatusOr<bool> Selection::ReadRow() {
     column.nulls += field.empty();
     if (column.sample) column.sample->Add(field);
     if (!column.key || field.empty()) continue;
-    const size_t scale = field.size() - 1 - std::min(field.find('.'), field.size() - 1);
-    column.scales |= uint64_t{1} << std::min<size_t>(scale, 63);
-    column.padded |= scale > 0 && field.back() == '0';
+    const CellForm form = FormOfCell(column.type, field);
+    column.forms |= uint64_t{1} << form.number;
+    column.ambiguous |= form.ambiguous;
   }
   return more;
 }
@@ -283,13 +285,12 @@ void Selection::CountFields(Emitter* out) {
          {std::pair(kComparedFigures, figures), std::pair(kComparedPlainTexts, words)}) {
       if (count > 0) out->Count(CounterName(prefix, column.name), count);
     }
-    if (!column.key) continue;
+    if (column.forms == 0) continue;
     const std::string key = absl::StrCat(ToAbsl(kKeyScales), *column.key + 1, " ");
-    if (column.padded) out->Count(key + std::string(kPaddedScale), 1);
+    if (column.ambiguous) out->Count(key + std::string(kPaddedScale), 1);
     // Two are enough for the warning.
-    if (column.scales == 0) continue;
-    out->Count(absl::StrCat(key, std::countr_zero(column.scales)), 1);
-    out->Count(absl::StrCat(key, std::bit_width(column.scales) - 1), 1);
+    out->Count(absl::StrCat(key, std::countr_zero(column.forms)), 1);
+    out->Count(absl::StrCat(key, std::bit_width(column.forms) - 1), 1);
   }
 }
 

@@ -48,10 +48,11 @@ class Selection {
     std::string counter;
     std::string name;
     int64_t nulls = 0;
-    int64_t saved_nulls = 0;         // when ForRows began
-    std::optional<size_t> key = {};  // its position among Compiler::decimal_keys()
-    uint64_t scales = 0;             // of a key: a bit for each number of decimals that it has had
-    bool padded = false;             // of a key: a fraction has ended with a zero
+    int64_t saved_nulls = 0;               // when ForRows began
+    std::optional<size_t> key = {};        // its position among Compiler::typed_keys()
+    sql::Type type = sql::Type::kUnknown;  // of a key
+    uint64_t forms = 0;      // of a key: a bit for each CellForm::number that it has had
+    bool ambiguous = false;  // of a key: see CellForm
     std::optional<sql::FigureSample> sample = {};  // if it is ordered as text
     std::vector<sql::Value> cells;                 // of the batch
     std::vector<sql::Value> selected;              // of the rows in `selected_`
