@@ -7,6 +7,7 @@
 #include "proto/foundation/base/limits.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/csv.h"
+#include "proto/foundation/encoding/names.h"
 
 namespace kvd {
 namespace {
@@ -173,7 +174,7 @@ std::string Describe(const TableLayout& layout) {
   if (!layout) return "keys without a table descriptor";
   if (layout.format != "csv") return layout.format;
   return "CSV with the columns " +
-         Printable(JoinCsv(layout.columns, layout.delimiter), /*bytes_max=*/300);
+         Readable(JoinCsv(layout.columns, layout.delimiter), /*bytes_max=*/300);
 }
 
 absl::Status CheckValid(const TablePart& part) {

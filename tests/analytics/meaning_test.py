@@ -149,6 +149,19 @@ class Meaning(unittest.TestCase):
         self.load("plain", documents)
         self.assertIn("a second time", self.load("plain", documents, "--key=id", "--dry-run"))
 
+    def test_an_append_that_may_double_rows_says_so(self):
+        self.load("spelled", {"a.csv": "id,v\n1,5\n2,6\n"}, "--key=id")
+        self.assertNotIn("warning", self.load("spelled", {"b.csv": "id,v\n1,5.5\n"}))
+        self.assertIn('key column "id"', self.load("spelled", {"c.csv": "id,v\n2.0,7\n"}))
+        text = "id,v\n1,5\n"
+        self.load("copied", {"feb.csv": text})
+        self.assertNotIn("no earlier file", self.load("copied", {"feb.csv": text}, "--replace"))
+        self.assertIn("no earlier file", self.load("copied", {"feb2.csv": text}, "--replace"))
+
+    def test_advice_keeps_the_offsets_of_times(self):
+        files = {"z.csv": "id,t\n1,2024-03-10T08:00+01:00\n2,2024-03-10T07:30\n3,2024-03-11\n"}
+        self.assertIn('--type "t=timestamptz"', self.load("zones", files, "--dry-run"))
+
     def test_each_file_needs_its_own_evidence_for_a_decimal_mark(self):
         told = self.load("marks", {"a.csv": "id,v\n1,2.5\n", "b.csv": "id;v\n2;1.200\n"})
         self.assertIn('reads "1.200" at b.csv:2 as a fraction', told)
@@ -162,15 +175,16 @@ class Meaning(unittest.TestCase):
             "Jan 2024,Feb 2024,Mar 2024",
             "2021,2022,2023",
             "2024Q1,2024Q2,2024Q3",
+            "202401,202402,202403",
             "31.01.2024,29.02.2024,31.03.2024",
         ):
             told = self.load(
                 "wide", {"w.csv": f"{header}\n1900,2050,1999\n2100,1850,2001\n"}, "--dry-run"
             )
             self.assertRegex(told, f", header: {header}\n(?s:.*)types: .* bigint")
-        self.assertIn(
-            "no header", self.load("wide", {"w.csv": "2024-01-31,5\n2024-02-29,7\n"}, "--dry-run")
-        )
+        for text in ("2024-01-31,5\n2024-02-29,7\n", "1,Ann,\\N\n2,Bob,150\n3,Cy,30\n",
+                     "a,20240101,20240105\nb,20240201,20240203\n"):
+            self.assertIn("no header", self.load("wide", {"w.csv": text}, "--dry-run"))
         self.assertIn('"Größe" bigint', self.load("books", {"a.csv": "Größe,Übertrag\n1,5\n"}))
         self.load(
             "books", {"b.csv": "übertrag,größe\n7,2\n"}, "--add-columns", "--type=GRÖßE=numeric"

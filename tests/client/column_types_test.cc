@@ -206,7 +206,7 @@ TEST(TypeInferenceTest, NotesNameTheCellThatDecidedAType) {
                           "f:3; --type \"a=numeric\" overrides that"));
   EXPECT_THAT(
       inference.Notes({{"a", "bigint"}}, inference.types(), "--type"),
-      ElementsAre("warning: column \"a\" changes from bigint to text because of \"2.5\" at f:2"));
+      ElementsAre("warning: column \"a\" changes from bigint to text because of \"n/a\" at f:3"));
   AddCells(inference, {"x", "y"});
   EXPECT_THAT(inference.Notes({}, inference.types(), "--type"), IsEmpty());
 }

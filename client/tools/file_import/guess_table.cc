@@ -82,6 +82,20 @@ bool IsAmongYears(const Cells& row, size_t column) {
   return false;
 }
 
+// Such as 202401 or 20240131.
+bool IsCompactPeriod(const std::string& cell) {
+  return (cell.size() == 6 || cell.size() == 8) && std::ranges::all_of(cell, absl::ascii_isdigit) &&
+         IsYear(cell.substr(0, 4)) && cell.substr(4, 2) >= "01" && cell.substr(4, 2) <= "12";
+}
+
+// Whether the cell is one of two neighbours that are different periods of that form.
+bool IsAmongPeriods(const Cells& row, size_t column) {
+  auto pairs_with = [&](size_t at) {
+    return at < row.size() && IsCompactPeriod(row[at]) && row[at] != row[column];
+  };
+  return IsCompactPeriod(row[column]) && (pairs_with(column - 1) || pairs_with(column + 1));
+}
+
 // Whether both are codes of one pattern, such as AD and DE, or r/1 and r/2.
 bool AreLikeCodes(const std::string& a, const std::string& b) {
   auto kind = [](char c) {
@@ -97,14 +111,16 @@ int HeaderEvidence(std::span<const SampledRow> rows) {
   int evidence = 0;
   for (size_t column = 0; column < first.size(); ++column) {
     const std::string& cell = first[column];
-    const bool is_time = IsTime(cell);
+    if (tables::IsGeneratedMarker(cell) || cell == "N/A") continue;
+    const bool is_compact = IsAmongPeriods(first, column), is_time = is_compact || IsTime(cell);
     size_t figures = 0, years = 0, times = 0, filled = 0, equal = 0, alike = 0;
     for (const SampledRow& row : rows.subspan(1)) {
       if (column >= row.cells.size() || row.cells[column].empty() || row.cells == first) continue;
       ++filled;
       figures += IsFigure(row.cells[column]);
       years += IsYear(row.cells[column]);
-      times += is_time && IsTime(row.cells[column]);
+      times += is_compact ? row.cells[column].size() == cell.size()
+                          : is_time && IsTime(row.cells[column]);
       equal += row.cells[column] == cell;
       alike += AreLikeCodes(row.cells[column], cell);
     }

@@ -122,14 +122,20 @@ absl::StatusOr<std::optional<KeyRange>> Loader::ReplacedBy(const std::string& na
         " holds a file of this name: --replace deletes it first, --name keeps both");
   }
   if (!options_.replace) return std::nullopt;
-  if (*has || begun_ || LayoutOf(shape).format == "text") return own;
-  auto keyed = table_.FindKeyedRow();
+  if (*has) return own;
+  absl::StatusOr<std::optional<std::string>> keyed = std::nullopt;
+  if (!begun_ && LayoutOf(shape).format != "text") keyed = table_.FindKeyedRow();
   if (!keyed.ok()) return keyed.status();
-  if (!*keyed) return own;
+  if (!*keyed) {
+    options_.note(absl::StrCat(
+        "--replace has no earlier file named ", Readable(name, /*bytes_max=*/200),
+        " to delete, so the rows are added; --name selects the file that they replace"));
+    return own;
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       "--replace finds no earlier file of this name, but keys such as ", Printable(**keyed),
-      ", which --key may have created: give that --key, which kvctl table show prints, or delete "
-      "the prefix first; or omit --replace to keep them"));
+      ", which --key may have created: omit --replace to replace only the rows with the same keys; "
+      "--replace with --key deletes all rows of the table"));
 }
 
 absl::Status Loader::Align(const NamedPath& source, Shape* shape) {

@@ -53,7 +53,7 @@ class Loader {
   // For a dry run, instead of the commit that TypeNotes needs.
   absl::Status PreviewTypes() { return table_.PreviewTypes(); }
   // After the import has succeeded: the types, and notes on them, as lines for the user.
-  std::vector<std::string> TypeNotes() const { return table_.TypeNotes(); }
+  std::vector<std::string> TypeNotes() const { return table_.TypeNotes(options_.key); }
   // The conversions of cells, and the doubts about them, as lines for the user.
   std::vector<std::string> CellNotes() const {
     return cells_        ? cells_->Notes()

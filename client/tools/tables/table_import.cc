@@ -21,7 +21,7 @@ absl::Status OtherLayoutError(const TableLayout& layout, const std::string& pref
                                Printable(prefix + "2/"), "; a query of ", Printable(prefix),
                                " then reads both, and matches their columns by name")
                 : "use another --prefix or delete this one; --format sets the file's format, and "
-                  "--columns renames its columns by position";
+                  "--columns renames its columns by position (add --header yes if it has a header)";
   if (layout.format == "csv" && present.format == "csv")
     remedy += "; --add-columns matches the columns by name, and adds new ones to the table";
   return absl::InvalidArgumentError(absl::StrCat("it is ", Describe(layout), ", but ",
@@ -282,9 +282,10 @@ absl::Status TableImport::PreviewTypes() {
   return status;
 }
 
-std::vector<std::string> TableImport::TypeNotes() const {
+std::vector<std::string> TableImport::TypeNotes(const std::vector<std::string>& key) const {
   if (!own_types_) return {};
   std::vector<std::string> notes = own_types_->Notes();
+  std::ranges::move(own_types_->KeyWarnings(key), std::back_inserter(notes));
   if (!own_types_->types().empty())
     notes.insert(notes.begin(), "types: " + DescribeTypes(own_types_->types()));
   for (const auto& [prefix, types] : types_below_) {

@@ -62,7 +62,7 @@ class TableImport {
   // For a dry run, instead of the commit that TypeNotes needs.
   absl::Status PreviewTypes();
   // After the import has succeeded: the types, and notes on them, as lines for the user.
-  std::vector<std::string> TypeNotes() const;
+  std::vector<std::string> TypeNotes(const std::vector<std::string>& key) const;
 
   // The first key of this table, not of those below it, that is not of the form FILE/LINE.
   absl::StatusOr<std::optional<std::string>> FindKeyedRow() const;

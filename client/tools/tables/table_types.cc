@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/tools/types/declarations.h"
 #include "proto/foundation/encoding/bytes.h"
 #include "proto/foundation/encoding/names.h"
 
@@ -74,6 +75,21 @@ std::vector<std::string> TableTypes::Notes() const {
   if (!before_.empty()) return inference_.Notes(before_, after_, "kvctl table set-type with");
   return {absl::StrCat("the table ", Printable(options_.prefix),
                        " has no column types: kvctl table infer derives them from all its rows")};
+}
+
+std::vector<std::string> TableTypes::KeyWarnings(const std::vector<std::string>& key) const {
+  std::vector<std::string> warnings;
+  for (const ColumnType& old : before_) {
+    const ColumnType* now = FindColumn(after_, old.name);
+    auto is_named = [&old](const std::string& name) { return EqualsInAnyCase(name, old.name); };
+    if (!keeps_rows_ || old.empty || now == nullptr || now->type == old.type ||
+        std::ranges::none_of(key, is_named))
+      continue;
+    warnings.push_back(absl::StrCat(
+        "warning: the key column ", Readable(old.name), " has values in a new form, and keys such ",
+        "as 1 and 1.0 differ: the table may now have an old and a new row for one value"));
+  }
+  return warnings;
 }
 
 std::string DescribeTypes(const std::vector<ColumnType>& types) {

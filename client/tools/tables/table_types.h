@@ -61,6 +61,8 @@ class TableTypes {
 
   // After the import has succeeded: lines for the user.
   std::vector<std::string> Notes() const;
+  // A key consists of the texts of its cells, which another type may spell differently.
+  std::vector<std::string> KeyWarnings(const std::vector<std::string>& key) const;
   const std::vector<ColumnType>& types() const { return after_; }
 
  private:

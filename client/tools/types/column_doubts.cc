@@ -23,11 +23,6 @@ namespace {
 constexpr sql::Type kDeclarable[] = {sql::Type::kNumeric, sql::Type::kTimestampTz,
                                      sql::Type::kInterval};
 
-// Only programs write these, so they mean NULL in a column of text too.
-bool IsGeneratedMarker(std::string_view cell) {
-  return cell == "NULL" || cell == "\\N" || cell == "#N/A";
-}
-
 // Such as order_date, createdAt or "Due date".
 bool NamesTime(std::string_view name) {
   std::string words;
@@ -177,9 +172,10 @@ std::string ColumnDoubts::TimeWarning() const {
   if (!times_.empty())
     return absl::StrCat("has dates of several forms, such as ", times_.begin()->second.first,
                         ": import with a --date-format for each");
-  return absl::StrCat("has dates such as ", example,
-                      ": import with a --date-format if they have a ",
-                      "year, a month and a day, or else with ", TypeOption("text"));
+  return absl::StrCat(
+      "has dates such as ", example, ": import with a --date-format if they have a ",
+      "year, a month and a day, with --null-in if they stand for no date, or else with ",
+      TypeOption("text"));
 }
 
 std::string ColumnDoubts::FigureWarning(bool commas_likely) const {

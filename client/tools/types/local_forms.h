@@ -13,6 +13,11 @@ namespace kvd::tables {
 // separate groups of digits. Nothing if the cell is not such a number, or has a leading zero.
 std::optional<std::string> StandardNumber(std::string_view cell, char decimal_mark);
 
+// Only programs write these, so they mean NULL in a column of text too.
+inline bool IsGeneratedMarker(std::string_view cell) {
+  return cell == "NULL" || cell == "\\N" || cell == "#N/A";
+}
+
 // A format of strptime, such as %d.%m.%Y.
 class TimeFormat {
  public:

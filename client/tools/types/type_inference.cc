@@ -222,6 +222,15 @@ std::string TypeInference::FirstMisfit(const Column& column, const std::string& 
   return "";
 }
 
+std::string TypeInference::FirstWidening(const Column& column, std::string from,
+                                         const std::string& to) const {
+  for (const auto& [kind, example] : column.examples) {
+    from = WiderType(layout_.format, from, TypeOfKind(kind));
+    if (from == to) return example;
+  }
+  return "the rows of another writer";
+}
+
 // Empty unless most values of a text or jsonb column have a narrower type.
 std::string TypeInference::OutlierNote(const Column& column, const std::string& remedy) const {
   auto count = [&column](const Kinds& kinds) {
@@ -246,11 +255,14 @@ std::string TypeInference::OutlierNote(const Column& column, const std::string& 
       column.counts[IndexOf(CellKind::kText)] + column.counts[IndexOf(CellKind::kJson)] > 0;
   const bool few = outliers < fitting || !has_words;
   if (outliers == 0 || outliers > kOutliersMax || !few) return "";
+  // The type timestamp would ignore the offsets.
+  const bool has_offsets =
+      best == "timestamp" && column.counts[IndexOf(CellKind::kTimestampTz)] > 0;
+  const std::string advised = column.name + "=" + (has_offsets ? "timestamptz" : best);
   return absl::StrCat("column ", Readable(column.name), " is ", InferredType(column), " because ",
                       outliers, " of ", all, " values ", outliers == 1 ? "is" : "are", " not ",
                       best, outliers == 1 ? ": " : ", first ", FirstMisfit(column, best), "; ",
-                      remedy, " ", Readable(column.name + "=" + best, /*bytes_max=*/300),
-                      " overrides that");
+                      remedy, " ", Readable(advised, /*bytes_max=*/300), " overrides that");
 }
 
 std::vector<std::string> TypeInference::Notes(const std::vector<ColumnType>& before,
@@ -270,7 +282,8 @@ std::vector<std::string> TypeInference::Notes(const std::vector<ColumnType>& bef
     } else if (old->type != now->type) {
       notes.push_back(absl::StrCat(IsWidest(now->type) ? "warning: " : "", "column ",
                                    Readable(column.name), " changes from ", old->type, " to ",
-                                   now->type, " because of ", FirstMisfit(column, old->type)));
+                                   now->type, " because of ",
+                                   FirstWidening(column, old->type, now->type)));
     } else if (const std::string own = InferredType(column);
                IsWidest(now->type) && !own.empty() && own != now->type &&
                WiderType(layout_.format, own, now->type) == now->type) {

@@ -81,6 +81,8 @@ class TypeInference {
   bool TakeError(const Column& column, std::string* fault);
   absl::Status Declare(const std::vector<ColumnType>& stored, std::vector<ColumnType>* types) const;
   std::string FirstMisfit(const Column& column, const std::string& type) const;
+  // The value with which a column of the type `from` reaches the type `to`.
+  std::string FirstWidening(const Column& column, std::string from, const std::string& to) const;
   std::string OutlierNote(const Column& column, const std::string& remedy) const;
 
   const TableLayout layout_;
