@@ -55,3 +55,5 @@ SELECT id, round(regr_slope(a, b) OVER (ORDER BY id)::numeric, 6) FROM t1
 SELECT sum((SELECT max(id / t1.a) FROM t2)) FILTER (WHERE a <> 0) FROM t1
 SELECT id, CASE WHEN id < 0 THEN (SELECT id FROM t2) + (SELECT 1 / count(*) FROM empty) END FROM t1
 SELECT to_char(interval '-12 hours', 'HH12:MI'), to_char(interval '-24 hours -5 minutes', 'HH12 HH24')
+SELECT id, v FROM t1 o, LATERAL (SELECT CASE WHEN o.a <> 0 THEN (SELECT max(i.id / o.a) FROM t2 i) END v) t
+SELECT id FROM t1 o WHERE EXISTS (SELECT 1 FROM t1 e WHERE e.id = o.id AND (o.a = 0 OR EXISTS (SELECT 1 FROM t2 i WHERE i.id / o.a > 0)))

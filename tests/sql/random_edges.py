@@ -142,12 +142,16 @@ class EdgeGenerator(CompositeGenerator):
         value = self.chance.choice([
             f"({subquery})", f"({subquery})", f"(1 IN ({subquery}))::int::bigint",
             f"({failing_unless(guard)} IN (SELECT id FROM t3))::int::bigint"])
-        return "(" + self.chance.choice([
+        value = self.chance.choice([
             f"CASE WHEN {guard} THEN {value} END",
             f"CASE WHEN ({guard}) IS NOT TRUE THEN -1 ELSE {value} END",
             f"CASE {guard} WHEN FALSE THEN 0 WHEN TRUE THEN {value} END",
             f"coalesce(CASE WHEN ({guard}) IS NOT TRUE THEN 7 END, {value})",
-            f"(({guard}) IS NOT TRUE OR {value} > 0)::int::bigint"]) + ")"
+            f"(({guard}) IS NOT TRUE OR {value} > 0)::int::bigint"])
+        # The guard may be in a subquery itself.
+        return self.chance.choice([
+            *[f"({value})"] * 4, f"(SELECT {value})",
+            f"(SELECT {value} FROM (SELECT min(id) FROM t3) one)"])
 
     def with_guard(self, rows_max, top):
         table = self.table(rows_max)

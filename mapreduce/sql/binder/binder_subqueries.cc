@@ -116,8 +116,12 @@ Binder::Subquery Binder::BindSubselect(const Syntax& node, const Place& place, U
   Selected rows = BindSelect(node["subselect"], &place);
   if (diagnostics_.failed()) return {};
   Joined join{use == Use::kScalar ? JoinKind::kSingle : JoinKind::kMark, nullptr, rows.relation};
-  const ColumnSet outer = Intersection(rows.relation->free, place.scope->Columns());
+  ColumnSet outer = Intersection(rows.relation->free, place.scope->Columns());
   const ExpressionPtr guard = GuardOf(place);
+  // The guard also selects the values of more distant queries for which the subquery runs.
+  if (outer.empty() && guard != nullptr &&
+      CanFail(*rows.relation, rows.relation->free, /*in_conditions=*/true))
+    outer = rows.relation->free;
   if (outer.empty() && guard != nullptr && use == Use::kScalar)
     return GuardUncorrelated(std::move(join), rows.values, guard);
   if (outer.empty()) return {{std::move(join)}, rows.values};
