@@ -16,8 +16,9 @@ constexpr size_t kFormMax = 63;
 // The vocabulary (true, t, yes, y, on, 1) and the case.
 size_t BooleanForm(std::string_view cell) {
   const size_t vocabulary = std::string_view("tfyn10o").find(absl::ascii_tolower(cell.front())) / 2;
-  return vocabulary % 4 * 8 + (cell.size() > 1) * 4 + absl::ascii_isupper(cell.front()) * 2 +
-         absl::ascii_isupper(cell.back());
+  return (vocabulary % 4 * 8) | (cell.size() > 1 ? 4U : 0U) |
+         (absl::ascii_isupper(cell.front()) ? 2U : 0U) |
+         (absl::ascii_isupper(cell.back()) ? 1U : 0U);
 }
 
 // The separator, the length of the clock without its fraction, and the zone.
