@@ -93,7 +93,8 @@ kvd_folder(tools/file_import DEPS kvd_client_tools_backup kvd_proto_collection a
 # Parses and formats keys, transactions and jobs.
 kvd_folder(kvctl/text
   DEPS kvd_client_lib_sql kvd_proto kvd_proto_types kvd_proto_foundation_encoding kvd_proto_foundation_units absl::time
-  PRIVATE_DEPS kvd_client kvd_client_lib_jobs kvd_mapreduce_functions_query_syntax kvd_proto_foundation_runtime ${KVD_RE2})
+  PRIVATE_DEPS kvd_client kvd_client_lib_jobs kvd_mapreduce_functions_query_syntax kvd_mapreduce_interface
+               kvd_proto_foundation_runtime ${KVD_RE2})
 
 # Formats the state of a cluster.
 kvd_folder(kvctl/text/cluster
