@@ -44,14 +44,26 @@ void ControllerRole::SpreadLeaders(const shardctrler::View& view) {
   constexpr size_t kAtOnce = 16;
   auto now = loop_->Now();
   std::erase_if(handovers_, [now](const auto& item) { return item.second.until <= now; });
+  CancelBalancing();
+  const bool balancing = state().settings()[shardctrler::Setting::kAutoBalance] != 0;
   for (const shardctrler::Transfer& transfer :
        shardctrler::SpreadLeaders(state(), view, kAtOnce + handovers_.size())) {
-    handovers_.emplace(transfer.group, Handover{transfer, now + options_.transfer_pause});
+    handovers_.emplace(transfer.group,
+                       Handover{transfer, now + options_.transfer_pause, balancing});
   }
+}
+
+// A transfer waits for its store's next report, and auto-balance can be turned off meanwhile. A
+// transfer that had another reason is planned again.
+void ControllerRole::CancelBalancing() {
+  if (state().settings()[shardctrler::Setting::kAutoBalance] != 0) return;
+  std::erase_if(handovers_,
+                [](const auto& item) { return item.second.balancing && !item.second.told; });
 }
 
 // Counts as done as soon as it is asked for: if it is not, the next report says so.
 void ControllerRole::Transfers(StoreId from, wire::ReportResponse* out) {
+  CancelBalancing();
   for (auto& [group, handover] : handovers_) {
     if (handover.transfer.from != from || handover.told) continue;
     handover.told = true;

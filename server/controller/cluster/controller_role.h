@@ -154,6 +154,7 @@ class ControllerRole : public LeaderRole {
   bool Take(const internal::v1::ReportRequest& report, Heard* heard);
   void NoteSilent();
   void SpreadLeaders(const shardctrler::View& view);
+  void CancelBalancing();
   void Transfers(StoreId from, internal::v1::ReportResponse* out);
   void FindOrphans(StoreId store, internal::v1::ReportResponse* out);
   bool IsWanted(GroupId group, ReplicaId replica) const;
@@ -184,6 +185,7 @@ class ControllerRole : public LeaderRole {
   struct Handover {
     shardctrler::Transfer transfer;
     MonotonicTime until;
+    bool balancing = false;  // planned while auto-balance was on
     bool told = false;
   };
   std::map<GroupId, Handover> handovers_;

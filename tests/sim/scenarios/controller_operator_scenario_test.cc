@@ -176,5 +176,34 @@ TEST(Operators, NoSequenceOfSlipsCostsAGroupItsVoters) {
   EXPECT_GE(refused, 50);
 }
 
+// A store that has restarted gets leaderships back. The setting arrives at each stage of that.
+TEST(Operators, NoLeaderMovesAfterAutoBalanceIsTurnedOff) {
+  int prevented = 0, moved = 0;
+  for (uint64_t step = 0; step < 16; ++step) {
+    SCOPED_TRACE(step);
+    ScenarioWorld world(1 + step % 2, 3);
+    world.Settle();
+    NodeStore* restarted = nullptr;
+    ASSERT_TRUE(world.Await([&] {
+      for (auto& [id, store] : world.stores()) {
+        if (world.Leads(*store) >= 1 && world.Leader() != store.get()) restarted = store.get();
+      }
+      return restarted != nullptr;
+    }));
+    world.Crash({restarted->id().value()});
+    world.Elapse(seconds(12));
+    world.StartAll();
+    world.Elapse(milliseconds(250) * step);
+    world.Do(shardctrler::SetCommand("auto-balance", 0));
+    world.Elapse(milliseconds(200));  // for a transfer that a store has already begun
+    const size_t leads = world.Leads(*restarted);
+    ++(leads == 0 ? prevented : moved);
+    world.Elapse(seconds(5));
+    EXPECT_EQ(world.Leads(*restarted), leads) << world.Describe();
+  }
+  EXPECT_GT(prevented, 0);
+  EXPECT_GT(moved, 0);
+}
+
 }  // namespace
 }  // namespace kvd::sim
