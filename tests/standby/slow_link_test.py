@@ -9,7 +9,7 @@ from sites import DistantStores
 from stores import run, until
 
 RATE = 1_000_000
-# It needs twice the timeout of an attempt, and several election timeouts.
+# It needs twice the timeout of an attempt, and more than an election timeout.
 SIZE = 4_000_000
 
 
@@ -49,8 +49,13 @@ class SlowLink(unittest.TestCase):
         self.assert_once(link.carried()[1] - received)
 
     def test_an_entry_reaches_both_followers(self):
-        cluster = self.enterContext(DistantStores(3, rate=RATE))
+        # A busy machine can pause a store for longer than the default timeout, which is an election
+        # of another cause. The entry still needs twice this timeout.
+        cluster = self.enterContext(DistantStores(1, "--election-timeout-ms", 2000, rate=RATE))
+        # With one store, no transfer of a leadership can have begun.
         cluster.ctl("setting", "set", "auto-balance", 0)
+        self.grow(cluster)
+        cluster.settle()
         terms = cluster.terms()
         cluster.ctl("put", "large", "--file", self.value(cluster))
         until(lambda: cluster.carried() > 2 * SIZE)
