@@ -45,6 +45,7 @@ bool VersionLedger::Copy(shard::DataGroup& group) {
     if (version.kind == storage::VersionKind::kOutcome) return true;
     auto [entry, added] = versions_[key].try_emplace(at);
     if (added && version.kind == storage::VersionKind::kValue) entry->second = version.value;
+    if (version.expiry) expiries_[{key, at}] = version.expiry;
     return true;
   };
   for (const auto& [start, shard] : group.meta().shards.shards()) {

@@ -17,6 +17,8 @@ class VersionLedger {
   // By timestamp; no value: the key was deleted.
   using History = std::map<Timestamp, std::optional<std::string>>;
   using Versions = std::map<std::string, History>;
+  // By key and version. A value with such a timestamp expires without a tombstone.
+  using Expiries = std::map<std::pair<std::string, Timestamp>, Timestamp>;
 
   // Call after each turn of a store.
   void Follow(NodeStore& store);
@@ -26,6 +28,7 @@ class VersionLedger {
   void CopyLed(NodeStore& store);
 
   const Versions& versions() const { return versions_; }
+  const Expiries& expiries() const { return expiries_; }
 
  private:
   // False if the replica cannot be read now.
@@ -37,6 +40,7 @@ class VersionLedger {
   };
   std::map<GroupId, Copied> copied_;
   Versions versions_;
+  Expiries expiries_;
 };
 
 }  // namespace kvd::sim

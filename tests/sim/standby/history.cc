@@ -19,11 +19,6 @@ std::optional<std::string> ValueAt(const KeyHistory& versions, Timestamp at) {
   return next == versions.begin() ? std::nullopt : std::prev(next)->second;
 }
 
-// The rows of bulk changes expire at a timestamp, without a tombstone.
-bool MayBeAbsent(const std::optional<std::string>& value) {
-  return !value || value->starts_with(BulkLedger::kExpiring);
-}
-
 std::string DescribeKey(const std::string& key, const KeyHistory& versions) {
   std::string text = absl::StrCat("; the history of ", Printable(key), ":");
   for (const auto& [at, value] : versions)
@@ -37,11 +32,23 @@ void History::Extend(const VersionLedger& ledger) {
   for (const auto& [key, versions] : ledger.versions()) {
     if (!IsOwnKey(key)) versions_[key].insert(versions.upper_bound(promoted_), versions.end());
   }
+  expiries_.insert(ledger.expiries().begin(), ledger.expiries().end());
+}
+
+// The rows of bulk changes, and the puts of cluster version 1, expire without a tombstone.
+bool History::MayBeAbsent(const std::string& key, Timestamp at) const {
+  auto versions = versions_.find(key);
+  if (versions == versions_.end()) return true;
+  const std::optional<std::string> value = ValueAt(versions->second, at);
+  if (!value || value->starts_with(BulkLedger::kExpiring)) return true;
+  auto expiry = expiries_.find({key, std::prev(versions->second.upper_bound(at))->first});
+  return expiry != expiries_.end() && at > expiry->second;
 }
 
 History History::Fork(Timestamp kept, Timestamp promoted) const {
   History fork;
   fork.promoted_ = promoted;
+  fork.expiries_ = expiries_;
   for (const auto& [key, versions] : versions_)
     fork.versions_[key].insert(versions.begin(), versions.upper_bound(kept));
   return fork;
@@ -54,7 +61,7 @@ void History::CheckRead(const WorldRead& read, const std::string& context) const
       continue;
     const std::optional<std::string> expected = ValueAt(versions, read.at);
     auto row = rows.extract(key);
-    KVD_CHECK_MSG(row ? row.mapped() == expected : MayBeAbsent(expected),
+    KVD_CHECK_MSG(row ? row.mapped() == expected : MayBeAbsent(key, read.at),
                   absl::StrCat(context, ": a read at ", read.at.value(), " found ",
                                row ? row.mapped() : "nothing", DescribeKey(key, versions)));
   }
@@ -77,14 +84,13 @@ void History::CheckStored(const VersionLedger& stored, const std::string& contex
     const KeyHistory& known = versions_.contains(key) ? versions_.at(key) : none;
     for (const auto& [at, value] : versions) {
       // A repeated copy deletes keys at its own timestamp.
-      const bool right =
-          value ? known.contains(at) && known.at(at) == value : MayBeAbsent(ValueAt(known, at));
+      const bool right = value ? known.contains(at) && known.at(at) == value : MayBeAbsent(key, at);
       KVD_CHECK_MSG(right || IsOwnKey(key), absl::StrCat(context, ": the version at ", at.value(),
                                                          " is foreign", DescribeKey(key, known)));
     }
   }
   for (const auto& [key, versions] : versions_) {
-    if (MayBeAbsent(ValueAt(versions, kTimestampMax))) continue;
+    if (MayBeAbsent(key, kTimestampMax)) continue;
     auto found = stored.versions().find(key);
     KVD_CHECK_MSG(
         found != stored.versions().end() && *found->second.rbegin() == *versions.rbegin(),

@@ -28,7 +28,10 @@ class History {
   uint64_t CountInheritedExpiries() const;
 
  private:
+  bool MayBeAbsent(const std::string& key, Timestamp at) const;
+
   VersionLedger::Versions versions_;
+  VersionLedger::Expiries expiries_;
   Timestamp promoted_;
 };
 
