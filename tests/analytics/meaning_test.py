@@ -176,6 +176,8 @@ class Meaning(unittest.TestCase):
             "2021,2022,2023",
             "2024Q1,2024Q2,2024Q3",
             "202401,202402,202403",
+            "202310,202401,202404",
+            "20240131,20240229,20240331",
             "31.01.2024,29.02.2024,31.03.2024",
         ):
             told = self.load(
@@ -183,7 +185,8 @@ class Meaning(unittest.TestCase):
             )
             self.assertRegex(told, f", header: {header}\n(?s:.*)types: .* bigint")
         for text in ("2024-01-31,5\n2024-02-29,7\n", "1,Ann,\\N\n2,Bob,150\n3,Cy,30\n",
-                     "a,20240101,20240105\nb,20240201,20240203\n"):
+                     "a,20240101,20240105\nb,20240201,20240203\n",
+                     "a,201001,201105\nb,17,5300\nc,950,44\n"):
             self.assertIn("no header", self.load("wide", {"w.csv": text}, "--dry-run"))
         self.assertIn('"Größe" bigint', self.load("books", {"a.csv": "Größe,Übertrag\n1,5\n"}))
         self.load(

@@ -88,12 +88,23 @@ bool IsCompactPeriod(const std::string& cell) {
          IsYear(cell.substr(0, 4)) && cell.substr(4, 2) >= "01" && cell.substr(4, 2) <= "12";
 }
 
-// Whether the cell is one of two neighbours that are different periods of that form.
+// Whether the periods are successive days, months, quarters or years. Two identifiers of six digits
+// can look like months too, but they are seldom that close.
+bool AreSuccessivePeriods(const std::string& a, const std::string& b) {
+  auto month = [](const std::string& cell) {
+    return 12 * std::stoi(cell.substr(0, 4)) + std::stoi(cell.substr(4, 2));
+  };
+  if (a == b || a.size() != b.size() || !IsCompactPeriod(a) || !IsCompactPeriod(b)) return false;
+  const int step = std::abs(month(a) - month(b));
+  return step <= 1 || step == 3 || step == 12;
+}
+
+// Whether the cell is one of two neighbours that are such periods.
 bool IsAmongPeriods(const Cells& row, size_t column) {
   auto pairs_with = [&](size_t at) {
-    return at < row.size() && IsCompactPeriod(row[at]) && row[at] != row[column];
+    return at < row.size() && AreSuccessivePeriods(row[at], row[column]);
   };
-  return IsCompactPeriod(row[column]) && (pairs_with(column - 1) || pairs_with(column + 1));
+  return pairs_with(column - 1) || pairs_with(column + 1);
 }
 
 // Whether both are codes of one pattern, such as AD and DE, or r/1 and r/2.
