@@ -34,7 +34,7 @@ LIMITS = {
         ("Keys deleted by `DeleteRange` with `atomic`", "{limits.h:kAtomicDeleteKeysMax}"),
         ("Rows scanned by one transaction of an SDK", "{transact.cc:kScannedRowsMax}")],
     "Reads and watches": [
-        ("Keys of a multi-get, or gets of a transaction", "{limits.h:kMultiGetKeysMax}"),
+        ("Keys of a multi-get, or gets of one `Txn` request", "{limits.h:kMultiGetKeysMax}"),
         ("Values returned by a multi-get, in total", "{limits.h:kRequestBytesMax}"),
         ("Page of a scan", "{limits.h:kScanPageBytesMin} to {limits.h:kScanPageBytesMax}; "
          "default {limits.h:kScanPageBytesDefault}"),
