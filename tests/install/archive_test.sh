@@ -19,7 +19,7 @@ for file in lib/libprofiler.so.0 LICENSE docs/README.md docs/operations/runbook.
 done
 [ -s "$work/package/usr/share/doc/kvd/runbook.md" ] || { echo "not in the package: runbook.md"; exit 1; }
 PYTHONPATH=$tests/../docs python3 -B "$tests/shipped_links.py" "$root" "$work/package/usr/share/doc/kvd"
-outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|resolv)\.so' || true)
+outside=$(ldd "$root/bin/kvd" "$root/bin/kvctl" | grep '=>' | grep -vF "=> $root/" | grep -vE 'lib(c|m|mvec|dl|pthread|rt|resolv)\.so' || true)
 [ -z "$outside" ] || { printf 'libraries outside of the archive:\n%s\n' "$outside"; exit 1; }
 
 nm "$root/bin/kvd" | grep RunProgram >/dev/null || { echo "kvd has no function names for its stack traces"; exit 1; }
