@@ -16,7 +16,7 @@ APIS = {"SDK": "kvd-pipeline", "Unary": "kvd", "etcd's API": "etcd"}
 
 
 QUIET = ("Get p99, ms", "Put p99, ms", "Slowest query, ms", "Errors", "Elections",
-         "Peak memory over the limit")
+         "Peak memory as a share of the limit")
 
 
 def beside(floods: dict[str, Flood], seconds: int, memory_mb: int, only: str,
