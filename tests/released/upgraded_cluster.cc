@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/tools/admin/cluster_client.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -38,7 +39,14 @@ UpgradedCluster::UpgradedCluster(const ReleasedPrograms* released) : released_(r
   std::vector<std::string> flags = {"--cores", "4", "--log-keep-mb", "1", "--write-buffer-mb", "1"};
   cluster_ = std::make_unique<MiniCluster>(kStores, flags);
   client_ = cluster_->Connect(std::chrono::seconds(20));
-  EXPECT_TRUE(MiniCluster::Await([&] { return StatusOf(1).groups_size() == kGroups; }, 60));
+  // The controller cancels the creation of a group if one of its stores stops, and then uses
+  // another ID. The steps below rely on the IDs 1 to kGroups.
+  auto all_groups_serve = [this] {
+    std::vector<std::string> parts =
+        absl::StrSplit(cluster_->Kvctl({"group", "list"}).output, "serving");
+    return parts.size() == kGroups + 1;
+  };
+  EXPECT_TRUE(MiniCluster::Await(all_groups_serve, 60));
   EXPECT_TRUE(client_->Put("text/1", kText).ok());
   SplitShard("counts/s");
   SplitShard("p");
