@@ -2,6 +2,7 @@
 // of fault happened, and which fault points were passed, and hit with a crash and with a delay:
 // over enough seeds each must be. Seeds run in processes of their own, so that one that fails does
 // not end the others.
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -50,8 +51,10 @@ void Add(const kvd::sim::FaultPointCoverage& from, const kvd::sim::Report& repor
   for (size_t i = 0; i < kCounters; ++i) to->counts[i] += report.*kvd::sim::kFaultCounters[i].count;
 }
 
-// Over this many seeds everything must have happened.
+// A run of at least this many seeds must see every fault. The rarest ones happen about three times
+// in 1,000 seeds, so a run that still lacks one continues until it has happened, up to the maximum.
 constexpr uint64_t kCompleteSeeds = 1000;
+constexpr uint64_t kCompleteSeedsMax = 5000;
 
 // What did not happen at all; empty if everything did.
 std::string Missing(const Totals& totals) {
@@ -95,8 +98,13 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, done = 0;
   constexpr uint64_t kBlock = 20;
   uint64_t next = a.first;
-  while (next < a.first + a.seeds && elapsed() < a.minutes * 60) {
-    uint64_t count = std::min(kBlock, a.first + a.seeds - next);
+  auto remaining = [&] {
+    const bool continues = done >= kCompleteSeeds && failed == 0 && !Missing(*totals).empty();
+    const uint64_t wanted = continues ? std::max(a.seeds, kCompleteSeedsMax) : a.seeds;
+    return wanted - std::min(wanted, done);
+  };
+  while (remaining() > 0 && elapsed() < a.minutes * 60) {
+    uint64_t count = std::min(kBlock, remaining());
     uint64_t bad =
         kvd::sim::RunBlock(next, count, [&](uint64_t seed) { RunSeed(seed, a, totals); });
     if (bad == 0) {
