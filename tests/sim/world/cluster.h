@@ -128,7 +128,7 @@ class Cluster {
 
  private:
   void DrawOptions();
-  bool VerifyOnce();
+  bool VerifyOnce(bool* refused);
   void MakeStore(StoreId id);
   void Bootstrap();
   void ScheduleFault();

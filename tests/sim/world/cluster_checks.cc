@@ -128,14 +128,17 @@ void Cluster::VerifyReplicas() {
     }
     return true;
   };
-  for (int i = 0; !VerifyOnce(); ++i) {
-    KVD_CHECK_MSG(i < 5 && Await(whole, std::chrono::seconds(30)),
+  // After a refused command, no store may have looked for the damage yet.
+  bool refused = false;
+  for (int i = 0; !VerifyOnce(&refused); ++i) {
+    KVD_CHECK_MSG(i < 5 && (Await(whole, std::chrono::seconds(30)) || refused),
                   absl::StrCat("a damaged state is not rebuilt", Describe()));
   }
 }
 
 // False if it found damage that was done, if there is no leader, or if the command has failed.
-bool Cluster::VerifyOnce() {
+bool Cluster::VerifyOnce(bool* refused) {
+  *refused = false;
   SimStore* leader = Leader();
   if (leader == nullptr) return false;
   shard::Command command;
@@ -174,6 +177,7 @@ bool Cluster::VerifyOnce() {
   // The command may be lost with a leader, or refused by one that is handing over.
   KVD_CHECK_MSG(Await(settled) || *failed || std::any_of(members.begin(), members.end(), decayed),
                 absl::StrCat("the replicas do not verify", Describe()));
+  *refused = *failed;
   const shard::Verification* first = nullptr;
   bool whole = true;
   for (const raft::Member& m : members) {
