@@ -12,6 +12,7 @@
 #include "server/request/dispatch/write_path.h"
 #include "server/request/protocol/history_view.h"
 #include "server/request/protocol/translate.h"
+#include "server/request/watch/watch_retries.h"
 
 namespace kvd::service {
 
@@ -79,6 +80,7 @@ class Dispatcher {
   void NoteWatched() { watched_ = true; }
   // Whether any was issued since the last call.
   bool TakeWatched() { return std::exchange(watched_, false); }
+  watch::WatchRetries& watch_retries() { return watch_retries_; }
 
   const Identity& identity() const { return context_.identity; }
   Router* router() const { return context_.router; }
@@ -102,6 +104,7 @@ class Dispatcher {
   std::shared_ptr<const HistoryView> history_ = std::make_shared<HistoryView>();
   v1::ClusterRole role_;
   bool watched_ = false;
+  watch::WatchRetries watch_retries_{context_.loop};
   RequestRouting routing_{&context_};
   RequestWaiting waiting_{&context_, &routing_};
   RequestForwarding forwarding_;

@@ -26,6 +26,8 @@ class SharedWatch : public std::enable_shared_from_this<SharedWatch> {
 
   // The arguments are as for WatchReader.
   SharedWatch(Loop* loop, service::Dispatcher* dispatcher, const v1::WatchRequest& request);
+  // The reader outlives this object while it has a request or a timer, and would go on retrying.
+  ~SharedWatch() { reader_->Stop(); }
 
   void AddWatcher() { ++watchers_; }
   // Returns how many remain.

@@ -34,6 +34,8 @@ ChangePoint StartOf(const v1::WatchRequest& request) {
   return {};
 }
 
+absl::Status MovingError() { return absl::UnavailableError("shards of the range are moving"); }
+
 }  // namespace
 
 WatchReader::WatchReader(Loop* loop, service::Dispatcher* dispatcher, v1::WatchRequest request)
@@ -57,6 +59,7 @@ void WatchReader::Stop() {
   page_ = nullptr;
   parts_.clear();
   ++round_;
+  awaited_turn_.reset();
   again_.reset();
 }
 
@@ -123,9 +126,10 @@ void WatchReader::GoOn() {
   if (!covered_) {
     bool overlap = false;
     auto gap = FirstGap(&overlap);
-    if (overlap) return StartOver(absl::UnavailableError("shards of the range are moving"));
+    if (overlap) return StartOver(GroupId(), MovingError());
     if (gap) return Discover(*gap);
     covered_ = true;
+    PassTurn();
   }
   if (!told_.at) return StartNow();
   ChangePoint upto = Deliverable();
@@ -162,9 +166,8 @@ void WatchReader::StartNow() {
 
 void WatchReader::OnClockRaised(GroupId group, const ResponseItem& answer) {
   absl::Status status = service::ErrorOf(answer);
-  if (!status.ok()) return StartOver(status);
-  if (answer.changes().shards() != parts_.at(group).shards)
-    return StartOver(absl::UnavailableError("shards of the range are moving"));
+  if (!status.ok()) return StartOver(group, status);
+  if (answer.changes().shards() != parts_.at(group).shards) return StartOver(group, MovingError());
   --clocks_behind_;
   GoOn();
 }
@@ -201,15 +204,16 @@ v1::ChangesRequest WatchReader::RequestFor(const std::string& key) const {
 void WatchReader::Discover(const std::string& key) {
   RequestItem item;
   *item.mutable_changes() = RequestFor(key);
-  dispatcher_->Execute(std::move(item),
-                       [self = shared_from_this(), key, round = ++round_](const auto& answer) {
-                         if (self->round_ == round) self->OnDiscovered(key, answer);
-                       });
+  const GroupId group = dispatcher_->router()->Find(item.changes().key()).group;
+  dispatcher_->Execute(std::move(item), [self = shared_from_this(), group, key,
+                                         round = ++round_](const auto& answer) {
+    if (self->round_ == round) self->OnDiscovered(group, key, answer);
+  });
 }
 
-void WatchReader::OnDiscovered(const std::string& key, const ResponseItem& answer) {
+void WatchReader::OnDiscovered(GroupId asked, const std::string& key, const ResponseItem& answer) {
   absl::Status status = service::ErrorOf(answer);
-  if (!status.ok()) return StartOver(status);
+  if (!status.ok()) return StartOver(asked, status);
   const v1::ChangesResponse& changes = answer.changes();
   GroupId group(changes.header().group_id());
   if (!changes.header().read_only()) before_following_.insert(group);
@@ -220,7 +224,7 @@ void WatchReader::OnDiscovered(const std::string& key, const ResponseItem& answe
   for (const v1::KeyRange& range : changes.served())
     part.served.push_back({range.start(), range.end()});
   if (part.served.empty() || !parts_.emplace(group, std::move(part)).second)
-    return StartOver(absl::UnavailableError("shards of the range are moving"));
+    return StartOver(group, MovingError());
   GoOn();
 }
 
@@ -251,13 +255,13 @@ void WatchReader::OnAnswer(GroupId group, uint64_t number, ResponseItem answer) 
   Part& part = found->second;
   part.asked = 0;
   absl::Status status = service::ErrorOf(answer);
-  if (!status.ok()) return StartOver(status);
+  if (!status.ok()) return StartOver(group, status);
   v1::ChangesResponse& changes = *answer.mutable_changes();
   // The store may never have seen the cluster as replaced. The successor would refuse the tokens of
   // the changes that this cluster copies from it.
   if (changes.header().read_only() && before_following_.contains(group)) return FinishReplaced();
   bool same = changes.shards() == part.shards && GroupId(changes.header().group_id()) == group;
-  if (!same) return StartOver(absl::UnavailableError("shards of the range are moving"));
+  if (!same) return StartOver(group, MovingError());
   if (!changes.header().read_only()) before_following_.insert(group);
   failing_since_.reset();
   searching_ = searching_ || changes.searching();
@@ -269,7 +273,7 @@ void WatchReader::OnAnswer(GroupId group, uint64_t number, ResponseItem answer) 
   GoOn();
 }
 
-void WatchReader::StartOver(const absl::Status& why) {
+void WatchReader::StartOver(GroupId group, const absl::Status& why) {
   KVD_FAULT_POINT(kWatchStartsOver);
   parts_.clear();
   covered_ = false;
@@ -290,10 +294,31 @@ void WatchReader::StartOver(const absl::Status& why) {
     return Finish(lost ? absl::UnavailableError(why.message()) : why);
   }
   const Duration pause = std::max<Duration>(kAgainAfter, milliseconds(InfoOf(why).retry_after_ms));
-  again_ = loop_->After(pause, [self = shared_from_this()] {
-    self->again_.reset();
-    self->GoOn();
-  });
+  again_ = loop_->After(pause, [self = shared_from_this(), group] { self->AwaitTurn(group); });
+}
+
+void WatchReader::AwaitTurn(GroupId group) {
+  if (page_ == nullptr) return again_.reset();
+  if (turn_ == group) turn_.reset();
+  PassTurn();
+  const Duration left = std::max(*failing_since_ + kPatience - loop_->Now(), Duration::zero());
+  again_ = loop_->After(left, [self = shared_from_this()] { self->Retry(); });
+  auto retry = [this, group] {
+    turn_ = group;
+    shared_from_this()->Retry();  // the timer may be the last owner
+  };
+  awaited_turn_ = dispatcher_->watch_retries().Await({group, request_.header().owner()}, retry);
+}
+
+void WatchReader::Retry() {
+  awaited_turn_.reset();
+  again_.reset();
+  GoOn();
+}
+
+void WatchReader::PassTurn() {
+  if (const auto group = std::exchange(turn_, std::nullopt))
+    dispatcher_->watch_retries().PassTurn({*group, request_.header().owner()});
 }
 
 std::optional<ChangePoint> WatchReader::TakeTimestamp(Timestamp at, const ChangePoint& upto,

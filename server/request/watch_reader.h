@@ -54,7 +54,7 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   std::optional<std::string> FirstGap(bool* overlap) const;
   // Asks whichever group has the key what it serves.
   void Discover(const std::string& key);
-  void OnDiscovered(const std::string& key, const service::ResponseItem& answer);
+  void OnDiscovered(GroupId asked, const std::string& key, const service::ResponseItem& answer);
   // Starts a watch "from now" at the highest clock of its groups, and raises the other clocks to
   // it.
   void StartNow();
@@ -75,8 +75,14 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
                                            Events* page);
   void Finish(absl::StatusOr<v1::WatchResponse> page);
   void FinishReplaced();
-  // Begins anew from where the client is, unless it has not got on for long.
-  void StartOver(const absl::Status& why);
+  // Begins anew from where the client is, unless it has not got on for long. `group` is the one
+  // that has failed, or zero.
+  void StartOver(GroupId group, const absl::Status& why);
+  // Waits for a turn to retry (watch_retries.h), at most until the watch would give up.
+  void AwaitTurn(GroupId group);
+  void Retry();
+  // The group for which this watch had a turn no longer holds it up.
+  void PassTurn();
 
   Loop* const loop_;
   service::Dispatcher* const dispatcher_;
@@ -99,6 +105,8 @@ class WatchReader : public std::enable_shared_from_this<WatchReader> {
   size_t clocks_behind_ = 0;  // groups whose clocks StartNow is raising
   uint64_t next_number_ = 1;
   std::unique_ptr<Timer> again_;
+  std::shared_ptr<void> awaited_turn_;
+  std::optional<GroupId> turn_;  // the group whose queue gave this attempt its turn
 };
 
 }  // namespace kvd::watch

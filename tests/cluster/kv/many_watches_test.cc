@@ -32,9 +32,9 @@ TEST(ManyWatches, TenThousandSurviveTheLossOfEachStore) {
   for (size_t i = 0; i < watchers.size(); ++i)
     watchers[i] = client->Watch({.start = "k", .end = absl::StrCat("l", i % 100), .after = start});
   for (int store = 1; store <= 3; ++store) {
-    ASSERT_TRUE(client->Put("k", "a").ok());
+    ASSERT_EQ(client->Put("k", "a").status(), absl::OkStatus());
     cluster.Kill(store);
-    ASSERT_TRUE(client->Put("k", "b").ok());
+    ASSERT_EQ(client->Put("k", "b").status(), absl::OkStatus());
     for (auto& watcher : watchers) ASSERT_EQ(NextValues(*watcher, 2), "ab");
     ASSERT_TRUE(cluster.Start(store));
   }

@@ -1,7 +1,9 @@
 // Watches over several groups, step by step.
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -94,6 +96,83 @@ TEST(IdleWatch, FailsOnceAndIsDestroyedWhenItsStoreStops) {
   EXPECT_TRUE(directory->subscriptions.empty());
   EXPECT_TRUE(directory->readers.empty());
   world.Finish();
+}
+
+struct FailedAttempts : FaultInjector {
+  void Pass(FaultPoint point) override { count += point == FaultPoint::kWatchStartsOver ? 1 : 0; }
+  uint64_t count = 0;
+};
+
+// Watches of group 2 at store 1, which start when that group has lost its majority.
+class WatchesWithoutLeader : public testing::Test {
+ protected:
+  static constexpr size_t kWatches = 1000;
+
+  WatchesWithoutLeader() {
+    world_.Crash({2, 3});
+    world_.Elapse(seconds(2));
+    v1::WatchRequest request;
+    request.mutable_range()->set_end("b");
+    OnLoop([&] {
+      for (size_t i = 0; i < kWatches; ++i) {
+        watches_.push_back(std::make_shared<watch::Subscription>(
+            process_.loop.get(), &process_.node->dispatcher(), directory_, request));
+        watches_.back()->Next([this](const auto& page) { ++(page.ok() ? started_ : failed_); });
+      }
+    });
+    world_.Elapse(seconds(2));
+  }
+  ~WatchesWithoutLeader() override {
+    OnLoop([this] { watches_.clear(); });
+    world_.Finish();
+  }
+
+  void OnLoop(const std::function<void()>& task) {
+    bool done = false;
+    process_.loop->Post([&] {
+      task();
+      done = true;
+    });
+    ASSERT_TRUE(world_.Await([&] { return done; }, seconds(1)));
+  }
+
+  uint64_t FailedAttemptsWithin(Duration time) {
+    FailedAttempts attempts;
+    FaultInjector* before = std::exchange(fault_injector, &attempts);
+    world_.Elapse(time);
+    fault_injector = before;
+    return attempts.count;
+  }
+
+  ScenarioWorld world_{{.stores = 5, .controllers = {1, 4, 5}, .groups = {{1, 2, 3}, {1, 4, 5}}}};
+  NodeProcess& process_ = world_.store(1).process();
+  const std::shared_ptr<watch::WatchDirectory> directory_ =
+      std::make_shared<watch::WatchDirectory>();
+  std::vector<std::shared_ptr<watch::Subscription>> watches_;
+  size_t started_ = 0;
+  size_t failed_ = 0;
+};
+
+TEST_F(WatchesWithoutLeader, RetryAtALimitedRateAndAllStartAfterTheElection) {
+  const uint64_t attempts = FailedAttemptsWithin(seconds(3));
+  EXPECT_GT(attempts, 0u);
+  EXPECT_LE(attempts, 700u);
+  world_.StartAll();
+  EXPECT_TRUE(world_.Await([&] { return started_ > 0; }, seconds(8)));
+  world_.Elapse(seconds(1));
+  EXPECT_EQ(started_, kWatches);
+}
+
+TEST_F(WatchesWithoutLeader, StopRetryingWhenTheirClientIsGone) {
+  OnLoop([this] { watches_.clear(); });
+  EXPECT_EQ(FailedAttemptsWithin(seconds(3)), 0u);
+}
+
+TEST_F(WatchesWithoutLeader, AllFailAfterFifteenSeconds) {
+  world_.Elapse(seconds(12));
+  EXPECT_EQ(failed_, 0u);
+  world_.Elapse(seconds(3));
+  EXPECT_EQ(failed_, kWatches);
 }
 
 TEST(WatchesFromHistory, CompleteOverSeveralGroupsWithSmallBudgets) {
