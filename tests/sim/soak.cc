@@ -28,7 +28,9 @@ struct Arguments {
 
 void Parse(int argc, char** argv, Arguments* a) {
   kvd::ProgramOptions app("soak", "Runs simulated clusters under faults, each from a seed.");
-  app.Add("--seeds", &a->seeds, "How many", 1, 1'000'000'000);
+  app.Add("--seeds", &a->seeds,
+          "How many. A run of 1,000 or more continues, up to 5,000, until every fault has happened",
+          1, 1'000'000'000);
   app.Add("--first", &a->first, "The first one", 0, 1'000'000'000'000);
   app.Add("--minutes", &a->minutes, "Begin no more after so many", 0.0, 1e9);
   app.Add("--seconds-simulated", &a->seconds_simulated, "Of each seed, under faults", 1, 86'400);
