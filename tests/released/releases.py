@@ -8,6 +8,7 @@ import tarfile
 import tempfile
 import time
 import unittest
+from datetime import datetime, timedelta
 
 import ports
 from cluster import Stores
@@ -65,7 +66,7 @@ class RecordedData(unittest.TestCase):
             return rows_of(lines)
 
     def assert_has_all_keys(self, cluster):
-        """Ignores a key from one day before it expires."""
+        """Ignores a key from one day before it expires, and a second's difference in its expiry."""
         expected, found = self.expected_rows(), exported(cluster)
         tomorrow = time.strftime("%FT%T", time.gmtime(time.time() + 86400))
         for key, row in list(expected.items()):
@@ -73,6 +74,10 @@ class RecordedData(unittest.TestCase):
             if "expires_at" in row and row["expires_at"] < tomorrow:
                 del expected[key]
                 found.pop(key, None)
+            elif "expires_at" in row and "expires_at" in found.get(key, {}):
+                # A restore or a move converts the time to the clock of another group.
+                times = [datetime.fromisoformat(one.pop("expires_at")) for one in (row, found[key])]
+                self.assertAlmostEqual(*times, delta=timedelta(seconds=1), msg=key)
         self.assertEqual(compare(expected, found), [])
 
     def start_stores(self, port_offsets=(), **options):
