@@ -4,13 +4,14 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import statistics
 import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
 
-from driver import TOOLS, turns, usage
+from driver import SOURCE, TOOLS, turns, usage
 from driver.benchmark import Rows, benchmark, note
 from driver.systems import Etcd, Kvd, etcd_version, result_of, run, until
 from driver.turns import Result
@@ -227,6 +228,8 @@ def iterator_scans(host: Kvd, seconds: float) -> Result:
            smoke={"rounds": 1, "seconds": 0.3, "keys": 2000})
 def limits(rounds: int = 3, seconds: float = 5.0, keys: int = 100_000) -> Rows:
     """Three stores beside one Redis node that syncs every write, and beside RocksDB's iterator."""
+    if not shutil.which("redis-server"):
+        run(SOURCE / "deploy/install-packages.sh", "bench")
     with Kvd() as stores:
         stores.fill(keys=keys)
         redis = stores.spawn("redis-server", "--port", stores.port("redis"), "--bind", "127.0.0.1",
