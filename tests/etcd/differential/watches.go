@@ -238,8 +238,11 @@ func awaitWatchPass(conn *grpc.ClientConn) {
 	s := openWatchStream(conn)
 	defer s.close()
 	harness.Must(s.request(creation(&pb.WatchCreateRequest{StartRevision: -2})).err)
-	_, err := s.take(0, 0, 1, nil)
-	harness.Must(err)
+	// After a compaction at revision 0, the cancellation looks like a progress notification.
+	harness.Must(s.await(func() bool {
+		w := s.watches[0]
+		return w == nil || len(w.ends) > 0 || w.progress != 0
+	}))
 }
 
 // reopenStreams gives a node and the reference new streams, whose watch ids begin at 0 again.
