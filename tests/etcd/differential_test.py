@@ -18,9 +18,10 @@ def run_seed(program, seed, options):
     # Several members of etcd 3.4.23 diverge: a transaction that one member refuses for the revision
     # of a read is applied by the others, which skip the reads.
     def compare(number, keyspace):
+        # Go reduces a seed modulo 2**31 - 1, so a keyspace's offset must be less than that.
         with cluster.Members(1, program=options.etcd) as reference:
             go_programs.run_on(keyspace, program, "-reference", reference.endpoint(),
-                               "-seed", seed + (number << 32), "-differences", options.differences,
+                               "-seed", seed + (number << 28), "-differences", options.differences,
                                "-key-bytes", 4090 - len(f"k{number}:" if number else ""),
                                "-requests", options.requests // len(keyspaces))
 
