@@ -562,5 +562,17 @@ TEST(RocksEngine, CompactionDropsWhatTheSafePointAllows) {
   EXPECT_EQ(left, "a30 a20 c40 ");
 }
 
+TEST(MemoryEngine, ReportsAFileThatIsDamagedDuringAnIteration) {
+  MemoryEngine engine;
+  auto batch = engine.NewBatch();
+  for (const char* key : {"a", "b", "c"}) batch->Put(key, "value");
+  ASSERT_TRUE(engine.Write(*batch).ok() && engine.Flush().ok());
+  auto it = engine.SeekFirst({});
+  ASSERT_TRUE(engine.Damage("b", MemoryEngine::Rot::kUnreadableFile));
+  it->Next();
+  EXPECT_FALSE(it->Valid());
+  EXPECT_TRUE(absl::IsDataLoss(it->status())) << it->status();
+}
+
 }  // namespace
 }  // namespace kvd::storage

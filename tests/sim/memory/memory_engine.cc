@@ -1,5 +1,6 @@
 #include "tests/sim/memory/memory_engine.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "proto/foundation/base/check.h"
@@ -66,10 +67,11 @@ class MemoryCursor {
  public:
   using Cold = std::shared_ptr<const MemoryEngine::ColdPairs>;
 
-  MemoryCursor(const Map* map, const MemoryEngine::Damaged* damaged, Cold cold,
-               IterateOptions options)
+  MemoryCursor(const Map* map, const MemoryEngine::Damaged* damaged,
+               std::shared_ptr<const FileStarts> starts, Cold cold, IterateOptions options)
       : map_(map),
         damaged_(damaged),
+        starts_(std::move(starts)),
         cold_(std::move(cold)),
         options_(std::move(options)),
         it_(map->end()) {}
@@ -116,17 +118,19 @@ class MemoryCursor {
   }
   // As RocksDB's iterators, the cursor ends without an error where a step leads into a file that
   // can't be read. The real engine does not step from version to version of one key: it seeks.
+  // A cursor keeps the files that it began with, so later damage is within a file, and is reported.
   void LookIntoNextFile(bool forwards) {
     if (!Valid()) return;
     if (options_.one_prefix) return Look(forwards);
     auto found = damaged_->find(it_->first);
     bool skipped = found != damaged_->end() && found->second == MemoryEngine::Rot::kUnreadableFile;
-    if (skipped) it_ = map_->end();
+    if (skipped && std::ranges::binary_search(*starts_, it_->first)) it_ = map_->end();
     Look(forwards);
   }
 
   const Map* map_;
   const MemoryEngine::Damaged* damaged_;
+  std::shared_ptr<const FileStarts> starts_;
   Cold cold_;
   IterateOptions options_;
   Map::const_iterator it_;
@@ -152,9 +156,9 @@ std::unique_ptr<Iterator> NewMemoryIterator(const Map* map, const MemoryEngine::
                                             const MemoryCursor::Cold& cold,
                                             const IterateOptions& options) {
   static const MemoryEngine::Damaged kNone;
+  const auto starts = StartsOf(options.one_prefix ? kNone : *damaged);
   return std::make_unique<CheckedIterator<MemoryCursor>>(
-      MemoryCursor(map, damaged, cold, options), StartsOf(options.one_prefix ? kNone : *damaged),
-      options);
+      MemoryCursor(map, damaged, starts, cold, options), starts, options);
 }
 
 }  // namespace
