@@ -23,6 +23,7 @@ type received struct {
 	ends       []*pb.WatchResponse // compacted or cancelled
 	revision   int64               // of the last event
 	progress   int64               // of the last progress response for this watch alone
+	notified   bool                // there was such a response
 	fragments  int
 	oversized  bool // a response was large enough to be split
 	inFragment bool
@@ -82,7 +83,7 @@ func (s *watchStream) record(r *pb.WatchResponse) error {
 	case len(w.ends) > 0:
 		return fmt.Errorf("a response after the end of its watch: %v", r)
 	case len(r.Events) == 0:
-		w.progress = r.Header.Revision
+		w.progress, w.notified = r.Header.Revision, true
 	case r.Header.Revision < r.Events[len(r.Events)-1].Kv.ModRevision:
 		return fmt.Errorf("an event is newer than its header: %v", r)
 	case !w.inFragment && w.revision == r.Events[0].Kv.ModRevision:

@@ -238,10 +238,10 @@ func awaitWatchPass(conn *grpc.ClientConn) {
 	s := openWatchStream(conn)
 	defer s.close()
 	harness.Must(s.request(creation(&pb.WatchCreateRequest{StartRevision: -2})).err)
-	// After a compaction at revision 0, the cancellation looks like a progress notification.
+	// After a compaction at revision 0, the cancellation looks like a progress notification at 0.
 	harness.Must(s.await(func() bool {
 		w := s.watches[0]
-		return w == nil || len(w.ends) > 0 || w.progress != 0
+		return w == nil || len(w.ends) > 0 || w.notified
 	}))
 }
 
