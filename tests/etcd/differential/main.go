@@ -41,12 +41,28 @@ type run struct {
 	counts            map[string]int // of kinds of requests, errors and events
 }
 
+// recreatesKey reports whether the revision deletes a key and then writes it. A compaction at that
+// revision makes etcd 3.5.16 lose the value, and exit when it is read.
+func (r *run) recreatesKey(revision int64) bool {
+	deleted := map[string]bool{}
+	for _, event := range r.history {
+		if event.Kv.ModRevision != revision {
+			continue
+		}
+		if event.Type == mvccpb.PUT && deleted[string(event.Kv.Key)] {
+			return true
+		}
+		deleted[string(event.Kv.Key)] = event.Type == mvccpb.DELETE
+	}
+	return false
+}
+
 func (r *run) compact() {
 	// A compaction ends watches that lag, and takes the previous values of their events.
 	r.catchUp()
 	r.readHistory()
 	request := &pb.CompactionRequest{Revision: r.someRevision(), Physical: r.oneIn(4)}
-	if r.both(request).err != nil {
+	if r.recreatesKey(request.Revision) || r.both(request).err != nil {
 		return
 	}
 	r.compacted = request.Revision
