@@ -137,6 +137,9 @@ class Comparison:
                       ("deleterange", "request_delete_range", self.range(user))]
         route, _, fields = self.chance.choices(operations, [4, 4, 1])[0]
         if self.chance.random() < 0.25:
+            # In a transaction, etcd returns a put's previous value without the read permission.
+            put = operations[0][2]
+            put["prev_kv"] &= base64.b64decode(put["key"]).startswith(f"{user}/".encode())
             route, fields = "txn", {
                 "compare": [{"key": self.encoded(self.key(user)), "version": 0}],
                 **{branch: [dict([self.chance.choice(operations)[1:]])]
@@ -178,6 +181,12 @@ class Comparison:
         self.renew(user)
         self.log_in(user)
 
+    def check_previous_value_is_protected(self):
+        self.permit("ann", "bob", "WRITE")
+        put = {"key": b64("bob/k"), "prev_kv": True}
+        for side in (one for one in self.sides if not one.is_etcd):
+            assert side.post(0, "ann", "kv/txn", {"success": [{"request_put": put}]})[0] == 403
+
     def run(self, steps):
         self.set_up()
         for _ in range(steps):
@@ -189,6 +198,7 @@ class Comparison:
         for side in self.sides:
             for route in ("cluster/member/list", "maintenance/status"):
                 assert side.post(0, None, route, {})[0] == 200, route
+        self.check_previous_value_is_protected()
         assert self.outcomes >= {200, 400, 401, 403}, self.outcomes
 
 
