@@ -114,7 +114,7 @@ class Model:
     fences: dict = dataclasses.field(default_factory=dict)  # lock: its highest fencing number
     standing: str = ""  # the shell variable with the id of the standing job
     periodic: bool = False  # kvctl backup create --every-s runs
-    scheduled: bool = False  # the stores make a backup every second
+    scheduled: bool = False  # the stores make a backup every three seconds
     stopped: int = 0  # the store that is down, if any
     etcd_revision: int = 0
     etcd_keys: dict = dataclasses.field(default_factory=dict)  # the keys at that revision

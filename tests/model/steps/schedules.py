@@ -15,14 +15,16 @@ def remember(world, name):
     model.points[name] = copy.deepcopy((model.data, Access(model.grants, model.roles)))
 
 
-@step("backup schedule, backup unschedule, Backups.ChangeSchedule", 2, full_every=["5s", "1h"],
-      verify_every=["2s", "never"])
+@step("backup schedule, backup unschedule, Backups.ChangeSchedule", 2, full_every=["15s", "1h"],
+      verify_every=["6s", "never"])
 def schedule_or_unschedule(world, full_every, verify_every):
+    """All backups are kept, and some commands visit each one. The interval limits their number in
+    a run on a slow machine."""
     if world.model.scheduled:
         world.kvctl("backup", "unschedule", TARGET)
     else:
         restart_stopped_store(world)  # every store is asked to reach the target
-        world.kvctl("backup", "schedule", TARGET, "--every", "1s", "--full-every", full_every,
+        world.kvctl("backup", "schedule", TARGET, "--every", "3s", "--full-every", full_every,
                     "--verify-every", verify_every, "--keep", "forever")
     world.model.scheduled = not world.model.scheduled
 
