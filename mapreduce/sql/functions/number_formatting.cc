@@ -56,8 +56,10 @@ class NumberTemplate {
 
   const std::string& error() const { return error_; }
   int scale() const { return static_cast<int>(places_ - point_); }
+  bool Fits(size_t whole_digits) const { return whole_digits <= point_; }
 
-  // `number`: a decimal number with at most scale() digits after its point.
+  // `number`: a decimal number with at most scale() digits after its point, or the name of a value
+  // that is not finite. A name that fits has no decimal point.
   std::string Format(std::string_view number) const {
     const bool negative = number.starts_with('-');
     const std::string digits = DigitsOf(number.substr(negative ? 1 : 0));
@@ -73,7 +75,7 @@ class NumberTemplate {
         if (++place == places_) text += TrailingSign(negative);
       } else if (pattern == Pattern::kPoint) {
         begin();
-        text += '.';
+        if (!absl::ascii_isalpha(digits.empty() ? ' ' : digits.back())) text += '.';
       } else if (pattern == Pattern::kGroup) {
         text += begun ? "," : Space();
       } else {
@@ -110,7 +112,7 @@ class NumberTemplate {
   std::string DigitsOf(std::string_view number) const {
     const size_t whole = std::min(number.find('.'), number.size());
     const size_t decimals = number.size() - std::min(whole + 1, number.size());
-    if (whole > point_) return std::string(point_ + decimals, '#');
+    if (!Fits(whole)) return std::string(point_ + decimals, '#');
     std::string digits(point_ - whole, ' ');
     for (size_t place = first_zero_; place < digits.size(); ++place) digits[place] = '0';
     for (char c : number) digits.append(c == '.' ? 0 : 1, c);
@@ -168,10 +170,15 @@ Value FormatDouble(Call& call) {
   const auto& format = Prepared<NumberTemplate>(call, call[1].bytes());
   if (!format.error().empty()) return call.context.Fail(format.error());
   const double number = call[0].real;
-  if (!std::isfinite(number)) return call.context.Fail("cannot convert NaN or infinity in to_char");
-  const auto whole = static_cast<int>(absl::StrFormat("%.0f", std::abs(number)).size());
-  const int scale = std::clamp(kSignificantDigits - whole, 0, format.scale());
-  return call.context.arena.Copy(format.Format(absl::StrFormat("%.*f", scale, number)));
+  const std::string name = std::isnan(number) ? "NaN" : "Infinity";
+  const bool finite = std::isfinite(number);
+  const size_t whole = (finite ? absl::StrFormat("%.0f", std::abs(number)) : name).size();
+  const int scale = std::clamp(kSignificantDigits - static_cast<int>(whole), 0, format.scale());
+  if (finite) return call.context.arena.Copy(format.Format(absl::StrFormat("%.*f", scale, number)));
+  std::string text = absl::StrCat(number < 0 ? "-" : "", name);
+  // Like a number that does not fit, the name then fills the decimal places too.
+  if (!format.Fits(whole)) absl::StrAppend(&text, ".", std::string(scale, '0'));
+  return call.context.arena.Copy(format.Format(text));
 }
 
 }  // namespace

@@ -49,6 +49,17 @@ TEST(SqlValueLimits, YearsAreFrom1To9999) {
   ExpectCalls(cases);
 }
 
+// PostgreSQL's text ends before the sign in these cases.
+TEST(SqlValueLimits, ATrailingSignFollowsMissingDecimals) {
+  const CallCase cases[] = {
+      {"to_char", {kDouble, kText}, {"-1e308", "990.9MI"}, "###.-"},
+      {"to_char", {kDouble, kText}, {"-1e14", "FM999999999999999.9MI"}, "100000000000000.-"},
+      {"to_char", {kDouble, kText}, {"-Infinity", "999999999.9S"}, " Infinity-"},
+      {"to_char", {kDouble, kText}, {"NaN", "FM990.0%"}, "NaN%"},
+  };
+  ExpectCalls(cases);
+}
+
 TEST(SqlValueLimits, UnknownSyntaxIsAnError) {
   EXPECT_PRED2(IsOutcome, Reprint(kDate, "01/02/2020"), "ERROR: invalid input syntax");
   EXPECT_PRED2(IsOutcome, Reprint(kInterval, "1h30"), "ERROR: invalid input syntax");
