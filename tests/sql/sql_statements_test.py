@@ -48,6 +48,14 @@ class Statements(unittest.TestCase):
         self.ctl("sql", "CREATE TABLE unsold AS SELECT qty FROM sales WHERE qty < 0")
         self.assertEqual(self.rows("SELECT count(*), sum(qty) FROM unsold"), [[0, None]])
 
+    def test_csv_and_json_share_a_column_in_any_case_and_order(self):
+        for name, formats in (("first", ("csv", "json")), ("last", ("json", "csv"))):
+            for part, kind in enumerate(formats):
+                file = self.stores.home / f"{name}.{'csv' if kind == 'csv' else 'jsonl'}"
+                file.write_text("Id,Amt\n1,10\n" if kind == "csv" else '{"ID": 2, "amt": 5}\n')
+                self.ctl("import", file, "--prefix", f"{name}/{part}/")
+            self.assertEqual(self.rows(f"SELECT sum(id) AS ids, sum(amt) FROM {name}"), [[3, 15]])
+
     def test_only_replace_overwrites_a_table(self):
         self.ctl("sql", "CREATE TABLE kept AS SELECT qty FROM sales")
         second = "CREATE TABLE kept AS SELECT DISTINCT day FROM sales WHERE shop = 'Oslo'"

@@ -103,12 +103,28 @@ ScanColumn* FindColumn(const std::string& name, const std::vector<ScanColumn>& o
   return found == earlier.end() ? nullptr : &*found;
 }
 
+// A JSON field is read by its exact name. Gives that name to a column that only CSV files have so
+// far, in another case, so that the result does not depend on the order of the tables.
+void AdoptSpelling(const std::string& field, const std::vector<ScanColumn>& own,
+                   ScanSource* source) {
+  ScanColumn* column = FindColumn(field, own, /*any_case=*/true, source->columns);
+  if (column == nullptr || column->name == field) return;
+  if (std::ranges::any_of(source->parts, [column](const ScanPart& part) {
+        return part.format != ScanPart::Format::kCsv &&
+               std::ranges::contains(part.fields, column->name);
+      }))
+    return;
+  for (ScanPart& part : source->parts) std::ranges::replace(part.fields, column->name, field);
+  column->name = field;
+}
+
 void AddPart(const TablePart& part, ScanSource* source) {
   ScanPart& added = source->parts.emplace_back(
       ScanPart{part.range.start, FormatOf(part.descriptor), part.descriptor.layout.delimiter});
   std::vector<ScanColumn> own = ColumnsOf(part.descriptor);
   size_t earlier = source->columns.size();
   for (const ScanColumn& column : own) {
+    if (added.format == ScanPart::Format::kJson) AdoptSpelling(column.name, own, source);
     ScanColumn* same = FindColumn(column.name, own, added.format == ScanPart::Format::kCsv,
                                   std::span(source->columns).first(earlier));
     added.fields.push_back(same != nullptr ? same->name : column.name);
