@@ -46,6 +46,9 @@ def judge(query, found, expected):
     if GUARDED in (found.error or "") and not expected.error:
         return DIFFERENT, described
     errors = [result.error for result in (found, expected) if result.error]
+    # The parser flattens (a OR b) OR c, so that a group's key can vanish from an output.
+    if len(errors) == 2 and all("must appear in the GROUP BY clause" in one for one in errors):
+        return BOTH_FAIL, described
     if errors and all(map(DATA_ERROR.search, errors)):
         if len(errors) == 2:
             return BOTH_FAIL, described
