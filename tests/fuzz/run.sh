@@ -18,6 +18,7 @@ while [ $# -gt 0 ]; do
     *) break ;;
   esac
 done
+deploy/install-packages.sh sanitizers
 cmake --preset fuzz >/dev/null
 cmake --build --preset fuzz --target fuzz >/dev/null
 build=.build/fuzz program=.build/fuzz/tests/fuzz/fuzz
