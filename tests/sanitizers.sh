@@ -18,15 +18,16 @@ show_help "${1:-}"
 
 configure() { cmake --preset "$1" >/dev/null; }
 
+# An optimised build with sanitizers takes longer than most steps, so asan, stores, clang and fuzz share that of the preset fuzz.
 step_asan() {
-  configure asan && cmake --build --preset asan --target unit_tests &&
-    ASAN_OPTIONS=detect_stack_use_after_return=1 run_ctest .build/asan -L unit
+  configure fuzz && cmake --build --preset fuzz --target unit_tests &&
+    ASAN_OPTIONS=detect_stack_use_after_return=1 run_ctest .build/fuzz -L unit
 }
 
 # with_findings COMMAND ...: fails if any process of the command reports a finding. Tests kill and restart stores, so they
 # could overlook one that aborts. Each finding therefore leaves a file.
 with_findings() {
-  local findings=$PWD/.build/asan/findings status=0
+  local findings=$PWD/.build/sanitizer-findings status=0
   rm -rf "$findings" && mkdir -m 777 "$findings" || return
   ASAN_OPTIONS="detect_stack_use_after_return=1:handle_abort=1:log_path='$findings/report'" \
     UBSAN_OPTIONS="abort_on_error=1:print_stacktrace=1:log_path='$findings/report'" "$@" || status=1
@@ -40,8 +41,8 @@ step_quick() {
 }
 
 step_stores() {
-  configure asan && cmake --build --preset asan --target kvd kvctl kvd-worker sdk_shell || return
-  KVD_BIN=.build/asan/bin with_findings tests/model/run.sh --minutes "${MODEL_MINUTES:-10}" --shrink-s 0
+  configure fuzz && cmake --build --preset fuzz --target kvd kvctl kvd-worker sdk_shell || return
+  KVD_BIN=.build/fuzz/bin with_findings tests/model/run.sh --minutes "${MODEL_MINUTES:-10}" --shrink-s 0
 }
 
 step_tsan() {
@@ -51,7 +52,7 @@ step_tsan() {
 }
 
 step_clang() {
-  configure clang && cmake --build --preset clang
+  configure fuzz && cmake --build --preset fuzz
 }
 
 step_fuzz() {
