@@ -9,6 +9,19 @@ EVERYTHING = {"key": b"h/", "range_end": b"h0"}
 
 
 class History(unittest.TestCase):
+    # The differential test cannot check this, because etcd 3.5.16 loses the value.
+    def test_a_compaction_keeps_a_key_that_its_revision_deletes_and_writes(self):
+        cluster = self.enterContext(Stores(1))
+        etcd = Caller(cluster.endpoint())
+        etcd.call("KV.Put", key=b"k", value=b"old")
+        revision = etcd.call("KV.Txn", success=[
+            {"request_delete_range": {"key": b"a", "range_end": b"\0"}},
+            {"request_put": {"key": b"k", "value": b"new"}}]).header.revision
+        etcd.call("KV.Compact", revision=revision, physical=True)
+        for at in (0, revision):
+            found, = etcd.call("KV.Range", key=b"k", revision=at).kvs
+            self.assertEqual((found.value, found.version), (b"new", 1))
+
     def test_ranges_over_deleted_data_find_exactly_the_live_keys(self):
         cluster = self.enterContext(Stores(3))
         etcd = Caller(cluster.endpoint())
