@@ -27,6 +27,7 @@ absl::StatusOr<Configuration> Target(const Configuration& from, const Membership
   for (const Member& m : change.add_learners) {
     if (!m.replica || !m.store) return Bad(m.replica, "needs an id and a store");
     if (from.Contains(m.replica)) return Bad(m.replica, "is already a member");
+    if (to.Contains(m.replica)) return Bad(m.replica, "is added twice");
     if (from.IsExpelled(m.replica)) return Bad(m.replica, "was permanently expelled");
     if (to.ReplicaOn(m.store)) {
       return absl::InvalidArgumentError(

@@ -331,6 +331,17 @@ TEST(StandAlone, WhoIsPutOutIsNeverLetInAgain) {
               HasSubstr("was permanently expelled"));
 }
 
+TEST(Membership, AChangeThatAddsAReplicaTwiceIsRefused) {
+  Harness h(3);
+  LoseTwo(h);
+  ASSERT_TRUE(StandAlone(h, 3).ok());
+  h.Stabilize();
+  MembershipChange twice;
+  twice.add_learners = {{ReplicaId(4), StoreId(4)}, {ReplicaId(4), StoreId(5)}};
+  EXPECT_THAT(Why(h.core(3).ChangeMembership(h.now(), twice).status()),
+              HasSubstr("replica 4 is added twice"));
+}
+
 TEST(Expelled, AreWrittenOnlyWhereThereAreSome) {
   Configuration plain;
   plain.voters = {{ReplicaId(3), StoreId(3)}};
