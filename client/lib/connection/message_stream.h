@@ -80,7 +80,7 @@ class MessageStream {
     if (open_) call_->context.TryCancel();
     open_ = false;
     call_->reader->Finish(&status_, nullptr);
-    Complete();
+    (void)Await(std::chrono::steady_clock::now() + kStatusWait);
     if (late_) status_ = {grpc::StatusCode::DEADLINE_EXCEEDED, "the store did not respond"};
     if (frozen_) status_ = LivenessCheck::FrozenError();
     return status_;
@@ -89,6 +89,10 @@ class MessageStream {
   bool frozen() const { return frozen_; }
 
  private:
+  // The status of a stream that has ended is there at once. But a read also fails for a message
+  // that cannot be parsed, and the status then waits behind the unread messages.
+  static constexpr std::chrono::seconds kStatusWait{2};
+
   struct Call {
     explicit Call(LivenessCheck check) : liveness(std::move(check)) {}
     LivenessCheck liveness;
