@@ -72,6 +72,8 @@ KVD_FUZZ_TARGET(job_spec) {
   KVD_CHECK(told.ParseFromString(ToMessage(*spec).SerializeAsString()));
   auto again = FromMessage(told);
   KVD_CHECK(again.ok() && *again == *spec);
+  // The coordinator sets this at the submission; a record without it lacks the later fields.
+  spec->version_2 = true;
   KVD_CHECK(DecodeSpecRecord(EncodeSpecRecord(*spec)) == *spec);
   (void)Validate(*spec, Settings());
 }
