@@ -60,6 +60,12 @@ foreach(TARGET kvd_tests_sim_memory kvd_tests_bench_kvbench kvd_bench_data micro
     runner_bench worker_bench scale)
   target_compile_options(${TARGET} PRIVATE ${KVD_OPTIMISE_HOT})
 endforeach()
+# The levels apply only to Release. Under a sanitizer, the simulations would spend most of their time in these libraries.
+if(KVD_SANITIZE)
+  foreach(TARGET kvd_tests_sim_memory kvd_tests_sim_harness kvd_tests_sim_workloads kvd_check kvd_core_harness)
+    target_compile_options(${TARGET} PRIVATE -O1)
+  endforeach()
+endif()
 get_property(TEST_LIBRARIES GLOBAL PROPERTY KVD_LIBRARIES)
 list(REMOVE_ITEM TEST_LIBRARIES ${PRODUCT_LIBRARIES} kvd_check)
 foreach(TARGET ${TEST_LIBRARIES} kvd_bench_etcd job_chaos kill_loop)
