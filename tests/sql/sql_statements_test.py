@@ -55,6 +55,7 @@ class Statements(unittest.TestCase):
                 file.write_text("Id,Amt\n1,10\n" if kind == "csv" else '{"ID": 2, "amt": 5}\n')
                 self.ctl("import", file, "--prefix", f"{name}/{part}/")
             self.assertEqual(self.rows(f"SELECT sum(id) AS ids, sum(amt) FROM {name}"), [[3, 15]])
+        self.assertEqual(self.rows('SELECT sum("Amt") FROM first'), [[15]])
 
     def test_only_replace_overwrites_a_table(self):
         self.ctl("sql", "CREATE TABLE kept AS SELECT qty FROM sales")

@@ -143,6 +143,11 @@ Binder::From Binder::BindScan(const std::string& prefix, ScanSource source) {
     if (column.untyped) typing_.MarkUntyped(number, column.name);
     if (column.inferred_text && column.type == Type::kText) typing_.MarkInferredText(number);
   }
+  for (size_t i = 0; i < visible; ++i) {
+    const std::string& name = source.columns[i].csv_name;
+    if (!name.empty())
+      from.scope.columns.push_back({"", name, from.scope.columns[i].value, /*hidden=*/true});
+  }
   from.relation = MakeRelation(TableScan{prefix, std::move(source), first});
   return from;
 }

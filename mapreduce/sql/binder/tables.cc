@@ -115,7 +115,7 @@ void AdoptSpelling(const std::string& field, const std::vector<ScanColumn>& own,
       }))
     return;
   for (ScanPart& part : source->parts) std::ranges::replace(part.fields, column->name, field);
-  column->name = field;
+  column->csv_name = std::exchange(column->name, field);
 }
 
 void AddPart(const TablePart& part, ScanSource* source) {

@@ -35,6 +35,7 @@ struct ScanColumn {
   // For the binder: it is text only because its tables have no type, or different types, for it.
   bool untyped = false;
   bool inferred_text = false;  // for the binder: it is text, and nobody has declared that
+  std::string csv_name;        // for the binder: its name in a CSV header, if JSON has replaced it
   // Format 2. The type is inferred, and values that were written later may not fit it.
   enum class Doubt : uint8_t {
     kNone,
