@@ -67,7 +67,9 @@ void Proposer::Propose(Command&& command, CommandCallback callback) {
   if (command.writer && !command.token && command.attempt <= 1)
     command.token = FirstToken(replica_.meta.floor, physical_millis, replica_.retention);
   ranges_.AdvanceToken(&command);
-  if (ranges_.NeedsRangeRead(command))
+  // An earlier attempt may have filled the quota that would refuse its retry.
+  if (ranges_.NeedsRangeRead(command) ||
+      (ranges_.MayBeDuplicate(command) && !CheckQuotas(command).ok()))
     return ranges_.ReadRanges(std::move(command), std::move(callback));
   // A step's timestamp comes from another group's clock, not from a client.
   bool transaction = command.kind == CommandKind::kTransaction;
@@ -111,8 +113,7 @@ void Proposer::Append(Command&& command, CommandCallback callback) {
   size_t written = encoded.size() * (command.kind == CommandKind::kOutput ? 2 : 1);
   for (const CheckedBlock& block : command.output->blocks) written += block.bytes;
   absl::Status space = CheckDisk(command, written);
-  space.Update(EtcdHandler::CheckAdmitted(replica_.meta.etcd, command));
-  if (space.ok()) space = replica_.quota_guard.Check(command);
+  if (space.ok()) space = CheckQuotas(command);
   if (!space.ok()) return callback(std::move(space));
   std::unique_ptr<raft::Proposal> proposal = std::make_unique<CommandProposal>(std::move(callback));
   raft::Batching batching = raft::Batching::kAlone;
@@ -203,6 +204,12 @@ void Proposer::OnRoleChange() {
   for (Waiting& item : waiting) {
     item.callback(replica_.NotLeader());
   }
+}
+
+absl::Status Proposer::CheckQuotas(const Command& command) const {
+  if (command.is_duplicate) return absl::OkStatus();
+  absl::Status admitted = EtcdHandler::CheckAdmitted(replica_.meta.etcd, command);
+  return admitted.ok() ? replica_.quota_guard.Check(command) : admitted;
 }
 
 // With little free space the group accepts no more data. Deep in the reserve it accepts no client's

@@ -51,6 +51,8 @@ class Proposer final : public CommandSink {
   void SubmitResolve(Command&& command, CommandCallback callback);
   // Refuses writes unless the cluster is a primary. A fence is tracked through its callback.
   absl::Status CheckRole(const Command& command, CommandCallback* callback);
+  // Applies the quotas of prefixes and the rules of the group's etcd keyspace.
+  absl::Status CheckQuotas(const Command& command) const;
   absl::Status CheckDisk(const Command& command, size_t bytes) const;
 
   const ReplicaState& replica_;

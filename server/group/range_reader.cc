@@ -68,9 +68,17 @@ bool RangeReader::NeedsSearch(const Condition& condition) const {
 
 // Whether applying the command may search long history for an earlier attempt.
 bool RangeReader::HasOldToken(const Command& command) const {
-  if (!command.writer ||
-      MillisOf(command.token) + OldTokenMillis() >= MillisOf(replica_.meta.clock))
-    return false;
+  return MillisOf(command.token) + OldTokenMillis() < MillisOf(replica_.meta.clock) &&
+         CanSearchAttempt(command);
+}
+
+bool RangeReader::MayBeDuplicate(const Command& command) const {
+  return command.attempt > 1 && !command.ranges_read && CanSearchAttempt(command) &&
+         !replica_.writers.IsNew(command.writer, command.token);
+}
+
+bool RangeReader::CanSearchAttempt(const Command& command) const {
+  if (!command.writer) return false;
   bool searches = command.kind == CommandKind::kWrite ||
                   command.kind == CommandKind::kDeleteRange ||
                   (command.kind == CommandKind::kTransaction &&
@@ -98,7 +106,7 @@ bool RangeReader::NeedsRangeRead(const Command& command) const {
 
 void RangeReader::ReadRanges(Command&& command, CommandCallback callback) {
   auto read = std::make_shared<RangeRead>();
-  read->searches_attempt = HasOldToken(command);
+  read->searches_attempt = HasOldToken(command) || MayBeDuplicate(command);
   read->command = std::move(command);
   read->callback = std::move(callback);
   read->term = replica_.term;
@@ -149,7 +157,7 @@ absl::StatusOr<bool> RangeReader::ReadRangePage(RangeRead* read) const {
 absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
   Command& command = read->command;
   // Versions may have been removed meanwhile, by compactions or with their shard.
-  if (!HasOldToken(command)) {
+  if (!CanSearchAttempt(command)) {
     read->searches_attempt = false;
     return absl::OkStatus();
   }
@@ -169,6 +177,7 @@ absl::Status RangeReader::SearchAttempt(RangeRead* read) const {
   read->attempt_upto = page->resume;
   if (page->resume) return absl::OkStatus();
   read->searches_attempt = false;
+  command.is_duplicate = static_cast<bool>(page->found);
   Timestamp searched = page->found ? Timestamp(page->found.value() - 1) : read->attempt_settled;
   command.token = std::max(command.token, searched);
   return absl::OkStatus();

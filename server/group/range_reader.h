@@ -21,6 +21,8 @@ class RangeReader {
   // replica that has restarted does not know that, and would search it.
   void AdvanceToken(Command* command) const;
   bool NeedsRangeRead(const Command& command) const;
+  // Whether the command is a retry for which ReadRanges may find an applied attempt.
+  bool MayBeDuplicate(const Command& command) const;
   // Reads the command's ranges, and then proposes it.
   void ReadRanges(Command&& command, CommandCallback callback);
 
@@ -30,6 +32,7 @@ class RangeReader {
   void ContinueRangeRead(const std::shared_ptr<RangeRead>& read);
   absl::StatusOr<bool> ReadRangePage(RangeRead* read) const;
   bool HasOldToken(const Command& command) const;
+  bool CanSearchAttempt(const Command& command) const;
   absl::Status SearchAttempt(RangeRead* read) const;
   absl::StatusOr<bool> ListEtcdRanges(RangeRead* read) const;
   absl::StatusOr<bool> ListKeys(Command* command) const;

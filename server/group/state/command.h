@@ -151,6 +151,8 @@ struct Command {
   Boxed<KeyListing> listing;  // kDeleteRange. Set by the leader
   // Not logged: the leader has read the command's ranges (range_reader.h).
   bool ranges_read = false;
+  // Not logged: that read has found an earlier attempt, so applying the command writes nothing.
+  bool is_duplicate = false;
 
   Timestamp safe_point;  // kSafePoint
 

@@ -1,7 +1,7 @@
 """Storage quotas. Wide ones stay in force, so that all later steps run under them."""
 from model import EXACT, TENANT, under
 from registry import step
-from shell import eventually, require, require_equal
+from shell import eventually, require_equal
 
 
 @step("quota set, quota list, Access.ListQuotas", 1.5, prefix=[*EXACT, ""])
@@ -23,10 +23,7 @@ def measure_storage(world, prefix):
 def exceed_quota(world):
     world.shell.run("head -c 1200000 /dev/zero | tr '\\0' v >large")
     world.kvctl("quota", "set", "full/", "1MiB", "--history", "1GiB")
-    # After a change of the leader, the quota that the put has filled can refuse its own retry. The
-    # outcome is then unknown, and the refusal of the next put shows that it was applied.
-    put = world.kvctl("put", "full/large", "--file", "large", codes=[0, 4])
-    require(put.code == 0 or "storage quota exceeded" in put.err, "unknown outcome", put.err)
+    world.kvctl("put", "full/large", "--file", "large")
     eventually(lambda: world.kvctl("put", "full/small", "v", codes=[5]))
     world.kvctl("delete", "--prefix", "full/")
     world.kvctl("quota", "remove", "full/")

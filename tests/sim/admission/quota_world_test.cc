@@ -132,6 +132,25 @@ TEST_P(QuotaWorld, TheLastTotalAppliesUntilAllGroupsHaveMeasured) {
   EXPECT_FALSE(world.asker().Put("q/z", "v").ok());
 }
 
+// Each write is retried for 15 s, while either its responses or its requests are lost.
+TEST_P(QuotaWorld, AFullQuotaAdmitsOnlyTheRetryOfAnAppliedWrite) {
+  constexpr Node kClient = 3000;
+  ScenarioWorld world(Layout{.seed = GetParam()});
+  SetQuota(world, "q/", kQuotaBytesMin);
+  ASSERT_TRUE(ReportsBecomeExact(world));
+  Asker client(&world, kClient, 3);
+  ASSERT_EQ(client.Put("q/first", "v"), absl::OkStatus());
+  auto put = [&](const std::string& key, size_t bytes, bool arrives) {
+    for (Node store = 1; store <= 3; ++store)
+      world.network().Cut(arrives ? store : kClient, arrives ? kClient : store);
+    world.scheduler().After(seconds(15), [&world] { world.network().MendAll(); });
+    return client.Put(key, std::string(bytes, 'v'), seconds(60));
+  };
+  EXPECT_EQ(put("q/large", kQuotaBytesMin + 200'000, /*arrives=*/true), absl::OkStatus());
+  EXPECT_FALSE(put("q/small", 1, /*arrives=*/false).ok());
+  EXPECT_TRUE(absl::IsNotFound(client.Get("q/small").status()));
+}
+
 TEST(QuotaAccount, TheLastTotalRefusesWritesOfAGroupThatHasMeasuredLittle) {
   shard::QuotaAccount account;
   account.quota = {"q/", kQuotaBytesMin};
