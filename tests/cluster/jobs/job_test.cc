@@ -28,10 +28,14 @@ class JobsOnStores : public JobTest {
   // Lines that its code printed, by the task and attempt that did.
   static std::map<std::string, int> Printed(uint64_t job, std::set<uint64_t>* stores = nullptr) {
     std::map<std::string, int> lines;
-    auto log = jobs().Log(job);
+    // A response omits the stores that were slow, and names them.
+    absl::StatusOr<JobLog> log;
+    EXPECT_TRUE(MiniCluster::Await([&] {
+      log = jobs().Log(job);
+      return !log.ok() || log->missing.empty();
+    }));
     EXPECT_TRUE(log.ok()) << log.status();
     if (!log.ok()) return lines;
-    EXPECT_TRUE(log->missing.empty());
     for (const JobLogLine& line : log->lines) {
       ++lines[line.task];
       if (stores != nullptr) stores->insert(line.store);
