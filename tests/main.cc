@@ -2,16 +2,25 @@
 //
 //   server_tests [--gtest_...] [FILE ...]
 //
-// FILE is a part of a path, such as mvcc_test.cc or tests/server/storage/.
+// FILE is a part of a path, such as mvcc_test.cc or tests/server/storage/. With KVD_FEWER_SEEDS=1,
+// it selects only every fourth seed of a suite that is instantiated as Seeds.
 #include <cstdlib>
 #include <iostream>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
 namespace {
+
+bool IsOmittedSeed(const testing::TestInfo& test) {
+  const char* fewer = std::getenv("KVD_FEWER_SEEDS");
+  if (fewer == nullptr || std::string_view(fewer) != "1") return false;
+  return std::string_view(test.test_suite_name()).starts_with("Seeds/") &&
+         std::stoull(test.value_param()) % 4 != 1;
+}
 
 // The filter that matches the cases which `file` defines; empty if it defines none.
 std::string CasesOf(const std::string& file) {
@@ -21,6 +30,7 @@ std::string CasesOf(const std::string& file) {
     const testing::TestSuite& suite = *all.GetTestSuite(s);
     for (int t = 0; t < suite.total_test_count(); ++t) {
       const testing::TestInfo& test = *suite.GetTestInfo(t);
+      if (IsOmittedSeed(test)) continue;
       if (std::string("/").append(test.file()).find("/" + file) != std::string::npos)
         filter.append(suite.name()).append(".").append(test.name()).append(":");
     }

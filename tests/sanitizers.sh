@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the sanitizers, fuzzing and other builds. All steps except quick, or those named; a step that fails is named, and the
-# others still run.
+# others still run. Unless KVD_FULL=1 is set, asan and tsan run only a part of the seeds of the longest simulations.
 #
 #   tests/sanitizers.sh [quick] [asan] [stores] [tsan] [clang] [fuzz] [coverage]
 #
@@ -16,11 +16,18 @@ cd "$(dirname "$0")/.." || exit
 source tests/tools/steps.sh
 show_help "${1:-}"
 
-configure() { cmake --preset "$1" >/dev/null; }
+# The address sanitizer makes the simulations 10 to 30 times slower.
+seeds=()
+if [ "${KVD_FULL:-}" != 1 ]; then
+  export KVD_FEWER_SEEDS=1 KVD_ETCD_SEEDS=${KVD_ETCD_SEEDS:-1-8}
+  seeds=(-DKVD_WORLD_SEEDS=10)
+fi
+
+configure() { cmake --preset "$@" >/dev/null; }
 
 # An optimised build with sanitizers takes longer than most steps, so asan, stores, clang and fuzz share that of the preset fuzz.
 step_asan() {
-  configure fuzz && cmake --build --preset fuzz --target unit_tests &&
+  configure fuzz "${seeds[@]}" && cmake --build --preset fuzz --target unit_tests &&
     ASAN_OPTIONS=detect_stack_use_after_return=1 run_ctest .build/fuzz -L unit
 }
 
@@ -46,7 +53,7 @@ step_stores() {
 }
 
 step_tsan() {
-  configure tsan && cmake --build --preset tsan --target unit_tests_without_grpc &&
+  configure tsan "${seeds[@]}" && cmake --build --preset tsan --target unit_tests_without_grpc &&
     TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" \
       run_ctest .build/tsan -L unit -LE grpc
 }
