@@ -4,7 +4,7 @@ kvd_test(collection_format_test SRCS collection_format_test.cc DEPS kvd_proto_co
 kvd_test(units_test SRCS units_test.cc DEPS kvd_proto_foundation_units)
 kvd_test(openssl_lifetime_test SRCS openssl_lifetime_test.cc DEPS kvd_proto_foundation_tls)
 kvd_test(cq_loop_test SRCS runtime/cq_loop_test.cc runtime/loop_helping_test.cc DEPS kvd_proto_foundation_runtime_grpc)
-kvd_test(channel_test SRCS runtime/channel_test.cc DEPS kvd_proto_foundation_runtime_grpc)
+kvd_test(channel_test SRCS runtime/channel_test.cc DEPS kvd_proto_foundation_runtime_grpc ${KVD_RE2})
 kvd_test(patience_test SRCS runtime/backoff_test.cc runtime/lifetime_test.cc runtime/pacing_test.cc runtime/patience_test.cc DEPS kvd_proto_foundation_runtime)
 kvd_test(thread_worker_test SRCS runtime/thread_worker_test.cc DEPS kvd_proto_foundation_runtime)
 kvd_test(disk_reader_test SRCS runtime/attempt_test.cc runtime/disk_reader_threads_test.cc DEPS kvd_proto_foundation_runtime)

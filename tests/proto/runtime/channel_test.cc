@@ -2,10 +2,10 @@
 #include "proto/foundation/runtime/grpc/channel.h"
 
 #include <grpc/support/time.h>
+#include <re2/re2.h>
 
 #include <filesystem>
 #include <fstream>
-#include <regex>
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
@@ -21,7 +21,7 @@ namespace fs = std::filesystem;
 
 // Lines of the programs' and libraries' sources that have `pattern`, but for `except`.
 std::vector<std::string> LinesWith(const std::string& pattern, const std::string& except) {
-  const std::regex wanted(pattern);
+  const RE2 wanted(pattern);
   std::vector<std::string> found;
   int files = 0;
   for (const char* module : {"client", "mapreduce", "proto", "raft", "server", "shardctrler"}) {
@@ -32,7 +32,7 @@ std::vector<std::string> LinesWith(const std::string& pattern, const std::string
       ++files;
       std::ifstream in(entry.path());
       for (std::string line; std::getline(in, line);) {
-        if (std::regex_search(line, wanted)) found.push_back(absl::StrCat(name, ": ", line));
+        if (RE2::PartialMatch(line, wanted)) found.push_back(absl::StrCat(name, ": ", line));
       }
     }
   }
