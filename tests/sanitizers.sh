@@ -20,7 +20,7 @@ show_help "${1:-}"
 seeds=()
 if [ "${KVD_FULL:-}" != 1 ]; then
   export KVD_FEWER_SEEDS=1 KVD_ETCD_SEEDS=${KVD_ETCD_SEEDS:-1-8}
-  seeds=(-DKVD_WORLD_SEEDS=10)
+  seeds=(-DKVD_WORLD_SEEDS=10 -DKVD_JOBS_SEEDS=75)
 fi
 
 configure() { cmake --preset "$@" >/dev/null; }
