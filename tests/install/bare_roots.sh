@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the archive in minimal roots of Debian 12 and 13, and the packages in that of this machine's release. Needs root.
+# Runs the archive and the clients for Python and Go in minimal roots of Debian 12 and 13, and the packages in that of this
+# machine's release. Needs root.
 #
 #   bare_roots.sh DIRECTORY      with the archive and the packages, as deploy/build-release.sh leaves it
 set -euo pipefail
@@ -23,11 +24,17 @@ for suite in bookworm trixie; do
   rm -rf --one-file-system "$root"
   cp -a "$base" "$root"
   cp -L /etc/hosts /etc/resolv.conf "$root/etc"
-  cp "$artifacts"/kvd-*-linux-*.tar.gz "$artifacts"/*.deb tests/install/main_job.sh "$root/srv"
+  cp "$artifacts"/kvd-*-linux-*.tar.gz "$artifacts"/*.deb tests/install/{main,clients}_job.sh "$root/srv"
+  git ls-files -z client/{python,go} | tar -c --null -T - | tar -x -C "$root/srv"
   as_nobody='setpriv --reuid=nobody --regid=nogroup --clear-groups /srv/main_job.sh'
   inside "tar -xzf /srv/kvd-*.tar.gz -C /opt; $as_nobody /opt/kvd-*/bin/kvd"
   echo "passed: the archive on $suite"
-  [ "$suite" = "$own_suite" ] || continue
-  inside "apt-get update -qq; apt-get install -qqy /srv/kvd_*.deb /srv/kvctl_*.deb >/dev/null; $as_nobody /usr/bin/kvd"
-  echo "passed: the packages on $suite"
+  inside "apt-get update -qq"
+  # The packages come before the clients, whose libraries could hide a missing dependency.
+  if [ "$suite" = "$own_suite" ]; then
+    inside "apt-get install -qqy /srv/kvd_*.deb /srv/kvctl_*.deb >/dev/null; $as_nobody /usr/bin/kvd"
+    echo "passed: the packages on $suite"
+  fi
+  inside "HOME=/root /srv/clients_job.sh /opt/kvd-*/bin/kvd /srv/client"
+  echo "passed: the wheel and the Go module on $suite"
 done
