@@ -66,7 +66,7 @@ absl::Status Keep(Request* request) {
 }  // namespace
 
 absl::Status KeepToClientsKeys(RequestItem* item) {
-  if (item->scan().own_keys()) return absl::OkStatus();
+  if (item->scan().own_keys() || item->changes().watch().own_keys()) return absl::OkStatus();
   return WithOperation(*item,
                        [&](auto operation) { return Keep(operation.MutableRequestOf(item)); });
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "proto/types/own_keys.h"
 #include "tests/sim/scenarios/scenario_world.h"
 
 namespace kvd::sim {
@@ -61,6 +62,21 @@ TEST(IdleWatch, MayWaitForLongerThanAForwardedRequest) {
   ASSERT_TRUE(watch.Next().ok());
   auto progress = watch.Next();
   EXPECT_TRUE(progress.ok()) << progress.status();
+  world.Finish();
+}
+
+// Incremental backups depend on it. The watch must name a reserved key to reach that group.
+TEST(WatchOfOwnKeys, ReachesAGroupThatHasNoOtherKeys) {
+  ScenarioWorld world(Layout{.cuts = {OwnKeysStart()}});
+  ASSERT_NE(world.OwnerOf("a"), world.OwnerOf(OwnKeysStart()));
+  v1::WatchRequest request;
+  request.set_own_keys(true);
+  SteppedWatch watch(&world, 1, request);
+  ASSERT_EQ(watch.Next().status(), absl::OkStatus());
+  ASSERT_TRUE(world.asker().Put("a", "v").ok());
+  auto page = watch.Next();
+  ASSERT_TRUE(page.ok()) << page.status();
+  EXPECT_EQ(page->events_size(), 1);
   world.Finish();
 }
 
