@@ -151,6 +151,35 @@ TEST_P(QuotaWorld, AFullQuotaAdmitsOnlyTheRetryOfAnAppliedWrite) {
   EXPECT_TRUE(absl::IsNotFound(client.Get("q/small").status()));
 }
 
+// The leader does not otherwise search the history for a write with such a recent token.
+TEST_P(QuotaWorld, AnImmediateRetryGetsTheResultOfTheWriteThatFilledTheQuota) {
+  ScenarioWorld world(Layout{.seed = GetParam()});
+  SetQuota(world, "q/", kQuotaBytesMin);
+  ASSERT_TRUE(ReportsBecomeExact(world));
+  ASSERT_EQ(world.asker().Put("q/first", "v"), absl::OkStatus());
+  const GroupId owner = world.OwnerOf("q/large");
+  shard::DataGroup& group = *world.Leader(owner)->node().groups().Find(owner)->group;
+  const std::string value(kQuotaBytesMin + 200'000, 'v');
+  shard::Command write{.writer = {ClientId(77), Sequence(1)}, .token = group.meta().clock};
+  write.operations.push_back(
+      {.key = "q/large", .value = value, .crc32c = ValueChecksum("q/large", value)});
+  auto submit = [&] {
+    std::optional<absl::StatusOr<shard::CommandResult>> result;
+    group.Submit(write, [&result](auto response) { result = std::move(response); });
+    KVD_CHECK(world.Await([&] { return result.has_value(); }));
+    return *result;
+  };
+  const auto first = submit();
+  ASSERT_TRUE(first.ok() && first->status.ok()) << first.status();
+  write.attempt = 2;
+  const auto retry = submit();
+  ASSERT_EQ(retry.status(), absl::OkStatus());
+  EXPECT_TRUE(retry->duplicate);
+  EXPECT_EQ(retry->version, first->version);
+  write.writer.sequence = Sequence(2);
+  EXPECT_FALSE(submit().ok());
+}
+
 TEST(QuotaAccount, TheLastTotalRefusesWritesOfAGroupThatHasMeasuredLittle) {
   shard::QuotaAccount account;
   account.quota = {"q/", kQuotaBytesMin};
