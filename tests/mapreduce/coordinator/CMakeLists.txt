@@ -15,6 +15,9 @@ kvd_label_test(query_seeds jobs_soak "")
 # A backup attempt is due while the crash of an earlier one is not yet in the log.
 kvd_add_test(NAME backup_after_crash_seed COMMAND jobs_soak --seeds 1 --first 2000002085)
 kvd_label_test(backup_after_crash_seed jobs_soak "")
+# A delayed request to cut the input arrives while the job is being published, and its pin is released.
+kvd_add_test(NAME late_cut_seed COMMAND jobs_soak --seeds 1 --first 52361034)
+kvd_label_test(late_cut_seed jobs_soak "")
 set_tests_properties(jobs_seeds standing_seeds query_seeds PROPERTIES TIMEOUT 240)
 kvd_label_test(jobs_seeds jobs_soak "")
 kvd_test(jobs_test SRCS agent_test.cc coordinator_test.cc locality_test.cc machine_test.cc stages_test.cc

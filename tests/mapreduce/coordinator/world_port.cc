@@ -45,9 +45,10 @@ void JobsWorld::WorldPort::CutRange(const KeyRange& range, Timestamp at, size_t 
 
 void JobsWorld::WorldPort::PinInput(JobId job, const JobSpec& spec, Timestamp at) {
   world_->data_clock_ = std::max(world_->data_clock_, at);
-  // The history that a job reads may be gone once the job is over.
+  // A call can arrive late. The history that a job has read may be gone once it is being published.
   const Entry* entry = world_->state().Find(job);
   if (entry == nullptr || IsOver(entry->job.state) || entry->job.standing.runs != 0) return;
+  if (entry->job.state == JobState::kPublishing && !entry->spec->standing) return;
   Pairs all;
   for (const KeyRange& input : SortedInputs(spec)) {
     Pairs records = world_->data_.Read(input, at);
