@@ -68,10 +68,14 @@ TEST_F(ExamplePrograms, StockIsNeitherLostNorMade) {
   std::string from = SpreadKey(1), to = SpreadKey(998);  // of different groups
   ASSERT_TRUE(client_->Put(from, "400").ok());
   ASSERT_TRUE(client_->Put(to, "0").ok());
-  std::vector<pid_t> moving;
-  for (const char* run : {"a", "b"}) moving.push_back(Start({"stock", from, to, "200", run}));
-  KillStores();
-  ExpectToSucceed(moving);
+  std::thread trouble([&] { KillStores(); });
+  // With a released client, one program can lose every conflict until the other one ends. Short
+  // runs keep that wait far below the deadline of a transaction.
+  for (int round = 0; round < 8; ++round) {
+    ExpectToSucceed({Start({"stock", from, to, "25", absl::StrCat("a", round)}),
+                     Start({"stock", from, to, "25", absl::StrCat("b", round)})});
+  }
+  trouble.join();
   EXPECT_EQ((*client_->Get(from))->bytes, "0");
   EXPECT_EQ((*client_->Get(to))->bytes, "400");
 }
