@@ -9,7 +9,7 @@ from typing import Any
 
 from driver import BIN, usage
 from driver.benchmark import Cell, Rows, benchmark, figure, note
-from driver.systems import Kvd, result_of, until
+from driver.systems import Kvd, result_of, run, until
 from driver.turns import Result, timed
 
 COLUMNS = ("Measurement", "Result", "Compared with")
@@ -110,6 +110,8 @@ def bulk(rows: int = 10_000_000, key: str = "", duckdb: str = "duckdb",
         yield from changes.measure_import(duckdb)
         yield from changes.measure_gets()
         yield from changes.measure_delete()
+    if duckdb:
+        yield f"DuckDB {run(duckdb, '--version').split()[0]}."
     assert not (limits and changes.exceeded), changes.exceeded
 
 
