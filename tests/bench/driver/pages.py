@@ -51,16 +51,23 @@ def table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "\n".join([lines[0], "|---" * len(columns) + "|", *lines[1:]]) + "\n"
 
 
+def processor() -> str:
+    """Virtual machines report one name for processors of several generations."""
+    fields = dict(re.findall(r"^(.+?)\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M))
+    if not {"model name", "cpu family", "model"} <= fields.keys():
+        return "unknown processor"
+    return f"{fields['model name']} (family {fields['cpu family']}, model {fields['model']})"
+
+
 def provenance() -> Record:
     """The date, the commit and the machine of a run that begins now."""
     def git(*words: str) -> str:
         return subprocess.check_output(["git", "-C", SOURCE, *words], text=True).strip()
     changed = git("status", "--porcelain", "--untracked-files=no", "--",
                   ".", ":!docs", ":!README.md", ":!tests/bench/results")
-    model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     return {"date": datetime.date.today().isoformat(),
             "commit": git("rev-parse", "--short=8", "HEAD") + ("-dirty" if changed else ""),
-            "machine": f"{model[1] if model else 'unknown processor'}, {usage.CORES} cores"}
+            "machine": f"{processor()}, {usage.CORES} cores"}
 
 
 def load() -> dict[str, Record]:
