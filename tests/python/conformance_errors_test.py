@@ -40,6 +40,8 @@ class ScriptedStore:
 
     def __init__(self):
         self.scripts, self.writers, self.keys = {}, {}, itertools.count()
+        # The lease of each of the next takes ends after this share of the take's wait.
+        self.lease_lives = []
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(8), [
             grpc.method_handlers_generic_handler("kvd.v1.Kv", {
                 "Pipeline": grpc.stream_stream_rpc_method_handler(
@@ -56,6 +58,13 @@ class ScriptedStore:
     def respond(self, item):
         if item.HasField("sealed"):
             item = RequestItem.FromString(item.sealed.item)
+        if item.HasField("lease"):
+            ids = item.lease.lease_ids or [next(self.keys) + 1]
+            return {"lease": {"header": {"token": TOKEN}, "leases": [
+                {"lease_id": one, "ttl_ms": 60_000, "left_ms": 60_000} for one in ids]}}
+        if item.HasField("take") and self.lease_lives:
+            time.sleep(self.lease_lives.pop(0) * item.take.wait.ms / 1000)
+            return {"error": refusal("none", "NOT_FOUND")}
         if not item.HasField("increment"):
             return {item.WhichOneof("request"): {"header": {"token": TOKEN}}}
         writers = self.writers[item.increment.key]
@@ -106,3 +115,19 @@ def test_the_client_follows_the_table(store, client):
             if action in ("fail", "renew token"):
                 result, _ = store.play(execute, UNKNOWN, error)
                 assert (result == "!unknown") == (outcome != "final"), row
+
+
+@pytest.mark.parametrize("client", [cpp, blocking, asynchronous, go], ids=lambda f: f.__name__)
+def test_a_worker_outlives_a_lease_that_ends_with_its_wait(store, client):
+    with client(store.address) as execute:
+        store.lease_lives = [0, 1.1]
+        assert execute("take", "@a", "q", 300) == "!wait"
+        assert not store.lease_lives
+
+
+@pytest.mark.parametrize("client", [cpp, go], ids=lambda f: f.__name__)
+def test_a_take_fails_if_no_lease_lasts(store, client):
+    with client(store.address) as execute:
+        store.lease_lives = [0] * 100
+        assert execute("take", "@a", "q", 0) in ("!aborted", "!not found")
+        assert len(store.lease_lives) > 90

@@ -12,6 +12,9 @@ import (
 
 const batchMax = 256
 
+// lateLeasesMax limits the leases of a take after its wait, in case each expires before a response.
+const lateLeasesMax = 3
+
 // QueueOptions configure the retries of a queue.
 type QueueOptions struct {
 	MaxAttempts int // the default is 5; a negative number means no limit
@@ -100,8 +103,11 @@ func (q *Queue) TakeBatch(ctx context.Context, count int, o Options) ([]*Work, e
 	}
 	request := &pb.TakeRequest{Name: q.nameBytes, Count: uint32(count), Owner: []byte(o.Owner),
 		Retry: q.retryOptions(q.options.RetryDelay)}
-	for until := waitUntil(o.MaxWait); ; {
-		lease, reused, err := borrowLease(q.db, ctx, o.TTL)
+	for until, lateLeases := waitUntil(o.MaxWait), 0; ; {
+		if reached(until) {
+			lateLeases++
+		}
+		lease, _, err := borrowLease(q.db, ctx, o.TTL)
 		if err != nil {
 			return nil, err
 		}
@@ -117,7 +123,7 @@ func (q *Queue) TakeBatch(ctx context.Context, count int, o Options) ([]*Work, e
 			lease.Abandon()
 			err = errs.Definite(err, "no work item was taken from queue %q", q.name)
 			// A worker outlives its lease, and a retry that the store has ended without a result.
-			if ended := errors.Is(err, kvd.ErrNotFound) || errors.Is(err, kvd.ErrAborted); !ended || !reused && reached(until) {
+			if ended := errors.Is(err, kvd.ErrNotFound) || errors.Is(err, kvd.ErrAborted); !ended || lateLeases >= lateLeasesMax {
 				return nil, err
 			}
 		default:

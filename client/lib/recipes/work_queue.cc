@@ -51,10 +51,11 @@ absl::StatusOr<QueueItems> TakeItems(Client* client, v1::TakeRequest request,
   request.set_owner(options.owner);
   client::RecipeWait wait(options.wait);
   absl::StatusOr<std::unique_ptr<client::KeptLease>> lease = nullptr;
-  for (int leases = 0;;) {
+  // A worker outlives its leases. The limit ends a call whose leases expire before each response.
+  constexpr int kLateLeasesMax = 3;
+  for (int leases = 0, late_leases = 0;;) {
     if (*lease == nullptr || !(*lease)->Holds()) {
-      // A pooled lease may have ended unnoticed, so a call without a wait may need a second one.
-      if (leases >= 2 && wait.over())
+      if (wait.over() && ++late_leases > kLateLeasesMax)
         return absl::AbortedError("this client's lease has expired or was revoked: try again");
       lease = (*impl)->LeaseForHold(options.ttl, /*pooled=*/leases++ == 0);
       if (!lease.ok()) return lease.status();
