@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "client/kvctl/common/time_option.h"
 #include "client/kvctl/kv/change_files.h"
 #include "client/kvctl/kv/kv_commands.h"
@@ -66,12 +65,13 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
   if (!first.ok() || !options.resume.empty() || !first->changes.empty() ||
       first->resolved > options.after || std::chrono::steady_clock::now() < end)
     return first;
-  if (absl::Status obstacle = FindObstacle(context, options);
-      ActionFor(obstacle) == ErrorAction::kWait)
-    return obstacle;
-  return absl::DeadlineExceededError(absl::StrCat("no store responded within ", context.timeout_ms,
-                                                  " ms at ", absl::StrJoin(context.addresses, ", "),
-                                                  ": is one running there?"));
+  const absl::Status obstacle = FindObstacle(context, options);
+  if (ActionFor(obstacle) == ErrorAction::kWait) return obstacle;
+  return absl::DeadlineExceededError(
+      absl::StrCat("the watch did not start within ", context.timeout_ms, " ms",
+                   obstacle.ok() ? ", although the stores now respond: raise --timeout-ms"
+                                 : ", and a scan of its range failed too: ",
+                   obstacle.message()));
 }
 
 // Starts at `after`, unless the options have a position.

@@ -200,6 +200,9 @@ TEST_F(KvctlTest, ErrorsHaveTheirExitCodes) {
   result = RunProgram(
       {KvctlPath(), "--connect", nobody, "--timeout-ms", "300", "watch", "--since", "5m"}, 20);
   EXPECT_EQ(result.exit_code, 3) << result.output;
+  result = RunProgram({KvctlPath(), "--connect", nobody, "--timeout-ms", "300", "watch"}, 20);
+  EXPECT_THAT(result.output, HasSubstr("the watch did not start within 300 ms"));
+  EXPECT_THAT(result.output, HasSubstr(nobody + ": cannot connect: "));
   result =
       RunProgram({KvctlPath(), "--connect", nobody, "--timeout-ms", "500", "put", "k", "v"}, 20);
   EXPECT_EQ(result.exit_code, 3);
