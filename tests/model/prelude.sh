@@ -12,7 +12,11 @@ declare -A pid
 trap 'kill -KILL "${pid[@]}" 2>/dev/null; rm -f ./*.hold' EXIT
 
 # spawn NAME COMMAND...: runs a program in the background, with its output in NAME.out and NAME.err.
-spawn() { env --default-signal=INT "${@:2}" >"$1.out" 2>"$1.err" </dev/null 7>&- 8<&- & pid[$1]=$!; }
+# env does not call the function kvctl, so its timeout is added here.
+spawn() {
+  [[ $2 != kvctl || $3 == --timeout-ms ]] || set -- "$1" kvctl --timeout-ms 30000 "${@:3}"
+  env --default-signal=INT "${@:2}" >"$1.out" 2>"$1.err" </dev/null 7>&- 8<&- & pid[$1]=$!
+}
 # finish NAME [SIGNAL]: waits for that program, and returns its exit code.
 finish() {
   local process=${pid[$1]}

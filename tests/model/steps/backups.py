@@ -89,6 +89,6 @@ def start_or_stop_periodic_backups(world):
     if world.model.periodic:
         stop_periodic_backups(world)
     else:
-        world.shell.run("spawn periodic kvctl --timeout-ms 30000 -o json backup create periodic"
+        world.shell.run("spawn periodic kvctl -o json backup create periodic"
                         " --every-s 1")
         world.model.periodic = True
