@@ -65,7 +65,7 @@ absl::StatusOr<Changes> StartWatch(Context& context, const WatchOptions& options
   if (!first.ok() || !options.resume.empty() || !first->changes.empty() ||
       first->resolved > options.after || std::chrono::steady_clock::now() < end)
     return first;
-  const absl::Status obstacle = FindObstacle(context, options);
+  absl::Status obstacle = FindObstacle(context, options);
   if (ActionFor(obstacle) == ErrorAction::kWait) return obstacle;
   return absl::DeadlineExceededError(
       absl::StrCat("the watch did not start within ", context.timeout_ms, " ms",
