@@ -124,8 +124,9 @@ def test_a_push_without_an_upgraded_store(outcomes, error, message):
         run(ScriptedIO(*outcomes).db.queue("q").push("item"))
 
 
-def test_an_outdated_store_is_avoided_and_its_refusal_is_not_an_attempt():
-    io = ScriptedIO(OUTDATED, {"push": {"id": "1"}})
+@pytest.mark.parametrize("text", ["request: the item is empty", "request: the item holds none"])
+def test_an_outdated_store_is_avoided_and_its_refusal_is_not_an_attempt(text):
+    io = ScriptedIO(Failure(failure.INVALID_ARGUMENT, text), {"push": {"id": "1"}})
     assert [run(io.db.queue("q").push("item")) for _ in range(2)] == ["1", "1"]
     assert [(address, one.sequence, one.attempt) for address, one in io.attempts] == [
         ("a:1", 1, 1), ("b:1", 1, 1), ("b:1", 2, 1)]

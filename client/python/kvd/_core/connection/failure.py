@@ -66,7 +66,7 @@ class Failure(Exception):
     @property
     def unknown_request(self) -> bool:
         """Whether the store belongs to a release that does not have the request."""
-        return self.code == INVALID_ARGUMENT and str(self) == UNKNOWN_ITEM
+        return self.code == INVALID_ARGUMENT and str(self) in UNKNOWN_ITEM
 
     def to_error(self) -> errors.Error:
         if self.kind == "conflict" and self.code == ALREADY_EXISTS:
