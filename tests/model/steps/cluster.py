@@ -98,7 +98,7 @@ def reserve_and_restart(world, store):
 @step("Kv.Put", store=STORES, seconds=[0.7, 1.6], key=KEYS)
 def pause_store(world, store, seconds, key):
     restart_stopped_store(world)
-    world.shell.run(f'kill -STOP "${{pid[store{store}]}}"; spawn during kvctl --timeout-ms 30000'
+    world.shell.run(f'kill -STOP "${{pid[store{store}]}}"; spawn during kvctl'
                     f' put {key} paused; sleep {seconds}; kill -CONT "${{pid[store{store}]}}"')
     world.shell.run("finish during")
     world.data.apply([("put", key, "paused")])
@@ -107,8 +107,8 @@ def pause_store(world, store, seconds, key):
 @step("Kv.Put", stores=[*STORES, "all"], seconds=[0.7, 1.6], key=KEYS)
 def pause_disks(world, stores, seconds, key):
     directory = "store" if stores == "all" else f"store{stores}"
-    world.shell.run(f'printf %s "p$PWD/{directory}" >disk-fault; spawn during kvctl --timeout-ms'
-                    f' 30000 put {key} synced; sleep {seconds}; rm disk-fault')
+    world.shell.run(f'printf %s "p$PWD/{directory}" >disk-fault; spawn during kvctl'
+                    f' put {key} synced; sleep {seconds}; rm disk-fault')
     world.shell.run("finish during")
     world.data.apply([("put", key, "synced")])
 
