@@ -589,13 +589,17 @@ def confirm(command, seed):
         sys.exit(f"the unchanged tree fails seed {seed} too:\n{ran.stdout[-4000:]}")
 
 
-def hunt(directory, seeds, core_seeds, took, chosen):
-    """Verdict ("found", "missed" or "hung"), by which simulator, and at which seed."""
+def hunt(name, source, directory, seeds, core_seeds, took, chosen):
+    """Verdict ("found", "missed" or "hung"), by which simulator, and at which seed. Each simulator is built when its turn
+    comes, because a mutant of a header would otherwise rebuild most of the tree for simulators that never run."""
     for divisor in ROUND_DIVISORS:
         for by, command, count in simulators(directory, core_seeds, seeds, chosen, divisor):
             has_seeds = "--seeds" in command
             if not has_seeds and divisor != ROUND_DIVISORS[0]:
                 continue
+            built, _ = build(source, [by])
+            if built.returncode != 0:
+                sys.exit(f"{name}: does not build\n{built.stdout}")
             try:
                 ran = run(command, timeout=60 + SLOWDOWN_MAX * took[by] * count)
             except subprocess.TimeoutExpired:
@@ -679,10 +683,7 @@ def main():
         for path, text in mutated.items():
             path.write_text(ALLOW_WARNINGS + text)
         try:
-            built, _ = build(source, detectors)
-            if built.returncode != 0:
-                sys.exit(f"{name}: does not build\n{built.stdout}")
-            verdict, by, seed = hunt(directory, arguments.seeds, arguments.core_seeds, took, detectors)
+            verdict, by, seed = hunt(name, source, directory, arguments.seeds, arguments.core_seeds, took, detectors)
         finally:
             for path, text in originals.items():
                 path.write_text(text)
