@@ -52,7 +52,7 @@ TARGETS = {"transfers": "raft_tests", "failover": "raft_tests", "read-leases": "
            "transactions": "sim_tests", "watches": "sim_tests", "schedules": "sim_tests",
            "cores": "core_chaos", "scenarios": "sim_tests", "jobs": "jobs_soak", "cluster": "soak",
            "backups": "world_soak", "bulk": "world_soak", "upgrade": "world_soak", "world": "world_soak",
-           "standby": "standby_soak"}
+           "standby": "standby_soak", "all-scenarios": "sim_tests"}
 # The CTest tests that mutants name, and the build targets of each.
 TESTS = {"layers_test": "server_tests", "sql_differential_test": "run_sql kvd kvctl kvd-worker",
          "sql_golden_test": "run_sql", "sql_skew_test": "run_sql", "backup_test": "kvd kvctl",
@@ -558,7 +558,8 @@ def simulators(directory, core_seeds, seeds, chosen, divisor=1):
              ("upgrade", [directory / "tests/sim/world_soak", "--upgrade", "--stop", "--seeds", str(seeds)], seeds),
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("standby", ["env", "KVD_SMALL_BUDGETS=1", directory / "tests/sim/standby_soak", "--stop", "--seeds", str(seeds)],
-              seeds)]
+              seeds),
+             ("all-scenarios", [directory / "tests/sim/sim_tests", "sim/scenarios/", "--gtest_brief=1"], 1)]
     ctest = ["env", f"KVD_RECIPE_SEEDS={recipe_seeds}", "ctest", "--test-dir", directory]
     found += [(test, [*ctest, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
