@@ -58,7 +58,13 @@ class OneRun {
     auto end = std::chrono::steady_clock::now() + std::chrono::seconds(options_.seconds);
     AwaitProgress(load, "the start");
     if (options_.transactions) BeginTransactions();
-    while (std::chrono::steady_clock::now() < end && cluster_->problems().empty()) {
+    // A slow machine may not reach the fault's trigger, such as the 20th sync, within the time.
+    constexpr uint64_t kTimesUntilStruckMax = 10;
+    auto continues = [&] {
+      return std::chrono::steady_clock::now() < end ||
+             (struck_ == 0 && report_.times < kTimesUntilStruckMax);
+    };
+    while (continues() && cluster_->problems().empty()) {
       Wait(random_.Between(300, 1500));
       OneTime(load);
     }
