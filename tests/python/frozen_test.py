@@ -123,17 +123,24 @@ class Trial:
         body, expected = requests(key)[name]
         self.cluster.ctl("put", key, 1)
         url = f"http://127.0.0.1:{self.cluster.port(self.healthy) + 1}/api/v1/{name}"
+        results = [expected]
 
         def post():
             try:
                 with urllib.request.urlopen(url, json.dumps(body).encode()) as response:
                     return response.read().decode()
             except urllib.error.HTTPError as error:
-                assert error.code == 503, error.read()  # not executed: an election is in progress
+                text = error.read().decode()
+                if name == "Kv/Increment" and error.code == 500 and "outcome_unknown" in text:
+                    # The leader has changed meanwhile, so this attempt may count too.
+                    results.append(f'"{42 + body["delta"] * len(results)}"')
+                else:
+                    assert error.code == 503, text  # not executed: an election is in progress
                 return None
 
         with self.frozen("http", name):
-            assert expected in until(post)
+            response = until(post)
+            assert any(result in response for result in results), response
 
 
 class EtcdCluster(Cluster):
