@@ -3,7 +3,7 @@
 
   needs.py BUILD_DIRECTORY
 
-A test that has not run in that directory keeps its line.
+A test that has not run in that directory keeps its line, as does a test that reserves a core.
 """
 import pathlib
 import sys
@@ -12,6 +12,7 @@ from registered import SOURCE, read_tests
 
 NEEDS = SOURCE / "tests/needs.txt"
 SECONDS_MIN = 10  # shorter tests get the defaults of tests/registration.cmake
+WHOLE_CORE = "6"  # a run beside other tests shows the share that a test gets, not its need
 
 
 def quarters_of(is_unit: bool, share: float) -> int:
@@ -25,7 +26,8 @@ def main() -> None:
     known = {line.split()[0]: line for line in lines if line not in header}
     rows = []
     for test in sorted(read_tests(build), key=lambda test: test.name):
-        if (times := build / "times" / test.name).exists():
+        reserves_core = known.get(test.name, "").endswith(f" {WHOLE_CORE}")
+        if (times := build / "times" / test.name).exists() and not reserves_core:
             seconds, cpu = map(float, times.read_text().split())
             if seconds >= SECONDS_MIN:
                 is_unit = "unit" in test.properties.get("LABELS", "").split(";")
