@@ -559,7 +559,7 @@ def simulators(directory, core_seeds, seeds, chosen, divisor=1):
              ("world", [directory / "tests/sim/world_soak", "--stop", "--seeds", str(seeds)], seeds),
              ("standby", ["env", "KVD_SMALL_BUDGETS=1", directory / "tests/sim/standby_soak", "--stop", "--seeds", str(seeds)],
               seeds),
-             ("all-scenarios", [directory / "tests/sim/sim_tests", "sim/scenarios/", "--gtest_brief=1"], 1)]
+             ("all-scenarios", [directory / "tests/sim/sim_tests", "sim/scenarios/", "--gtest_brief=1", "--gtest_fail_fast"], 1)]
     ctest = ["env", f"KVD_RECIPE_SEEDS={recipe_seeds}", "ctest", "--test-dir", directory]
     found += [(test, [*ctest, "--no-tests=error", "--output-on-failure", "-R", f"^{test}$"], 1)
               for test in TESTS]
