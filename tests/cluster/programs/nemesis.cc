@@ -39,7 +39,7 @@ bool Parse(int argc, char** argv, Arguments* a) {
       "nemesis",
       "Runs three real stores under a recorded load and faults, and checks what must always hold.");
   app.Add("--runs", &a->runs, "How many, each with the next seed", 1, 100'000);
-  app.Add("--seconds", &a->seconds, "Length of a run's load", 1, 86'400);
+  app.Add("--seconds", &a->seconds, "Minimum length of a run's load", 1, 86'400);
   app.Add("--clients", &a->clients, "Of the load", 1, 500);
   app.Add("--transactions", &a->transactions,
           "Also transactions over two groups, whose shards move; for faults that leave the stores "
