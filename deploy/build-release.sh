@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds the fastest programs, and makes all artifacts of a release: the archive, the Debian packages,
-# their symbols, the Helm chart, and SHA256SUMS. Takes about 40 minutes of CPU time.
+# their symbols, the Helm chart, and SHA256SUMS. Takes about an hour on two cores of 2 GHz.
 #
 #   deploy/build-release.sh [OUTPUT_DIRECTORY]      by default .build/release/packages; earlier artifacts in it are replaced
 set -euo pipefail
