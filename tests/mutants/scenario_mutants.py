@@ -1,4 +1,4 @@
-"""Mutants that one test of the simulator must detect, in the form of mutants.py."""
+"""Mutants that one test of the simulator must detect, in the form of cluster_mutants.py."""
 
 SCENARIO_MUTANTS = {
     "standby_scenario_test": [

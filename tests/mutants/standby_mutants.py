@@ -1,4 +1,4 @@
-"""Mutants of the replication between clusters, in the form of mutants.py."""
+"""Mutants of the replication between clusters, in the form of cluster_mutants.py."""
 
 STANDBY_MUTANTS = [
     ("standby: a scan does not wait for a prepared transaction",
