@@ -1,16 +1,17 @@
 #include "server/console/kv/url.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "proto/foundation/encoding/bytes.h"
+#include "proto/foundation/encoding/hex.h"
 
 namespace kvd::console {
 namespace {
@@ -24,13 +25,13 @@ absl::StatusOr<std::string> PercentDecode(std::string_view text) {
       bytes += text[i];
       continue;
     }
-    std::string_view digits = text.substr(i + 1, 2);
-    if (std::count_if(digits.begin(), digits.end(), absl::ascii_isxdigit) != 2) {
+    const std::optional<std::string> byte = FromHex(text.substr(i + 1, 2));
+    if (!byte || byte->empty()) {
       return absl::InvalidArgumentError(
           absl::StrCat(Printable(text.substr(i, 3)),
                        " in the URL is not valid percent-encoding; write a percent sign as %25"));
     }
-    bytes += absl::HexStringToBytes(ToAbsl(digits));
+    bytes += *byte;
     i += 2;
   }
   return bytes;
