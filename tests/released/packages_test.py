@@ -65,7 +65,11 @@ class Python(unittest.TestCase):
     def check(self, files, root, tests):
         """Runs released tests with the package below `root`, in the given order on one store."""
         path = f"{root}/client/python:{SOURCE}/tests/operations:{HERE}"
-        if root == SOURCE:
+        environment = {**os.environ, "PYTHONPATH": path, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        if root != SOURCE:
+            # With Debian 13's gRPC, a fork otherwise hangs. The current package sets this itself.
+            environment["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
+        else:
             tests = [test for test in tests if test.partition("::")[2] not in INTERNAL_TESTS]
             # Only tests that are not run use the modules of the released package's algorithms.
             for module in files.glob("tests/python/*_test.py"):
@@ -74,8 +78,7 @@ class Python(unittest.TestCase):
         if not tests:
             return
         run(sys.executable, "-B", "-m", "pytest", "-q", "--tb=short", *tests,
-            cwd=files / "tests/python",
-            env={**os.environ, "PYTHONPATH": path, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
+            cwd=files / "tests/python", env=environment)
 
     def test_6f03fdc(self):
         files = extract(self, "6f03fdc", "python.tar.xz")

@@ -44,6 +44,16 @@ def _enable_gevent() -> None:
     importlib.import_module("grpc.experimental.gevent").init_gevent()
 
 
+@functools.cache
+def _disable_polling_experiment() -> None:
+    """Debian 13's build of gRPC 1.51 enables an experiment that blocks every later fork for ever.
+
+    gRPC reads the variable at its first use. The user's entries follow, and take precedence."""
+    if grpc.__version__.startswith("1.51."):
+        chosen = os.environ.get("GRPC_EXPERIMENTS", "")
+        os.environ["GRPC_EXPERIMENTS"] = f"-posix_event_engine_enable_polling,{chosen}"
+
+
 class Channel:
     def __init__(self, channel: Any, files: list[bytes]) -> None:
         self.channel, self.files = channel, files
@@ -65,6 +75,7 @@ class Channels:
 
     def __init__(self, settings: Settings, module: Any) -> None:
         """`module` is grpc or grpc.aio."""
+        _disable_polling_experiment()
         self._tls_dir, self._module = settings.tls_dir, module
         self._channels: dict[tuple[str, str, bool], list[Channel]] = {}
         self._retired: list[Channel] = []
