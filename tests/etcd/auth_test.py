@@ -182,6 +182,9 @@ class Auth(SideBySide):
         want, got = (outcome(one, method, request) for one in (reference, tested))
         if "unknown method" in want:
             want = "OK"
+        # etcd 3.5.16 reserves this call for root.
+        if method == "Auth.AuthStatus" and "permission denied" in want and not ON_ETCD:
+            want = "OK"
         if allowed or is_refusal(want):
             self.assertEqual(with_code(want), got)
         if not ON_ETCD:
