@@ -80,7 +80,7 @@ say "Installing what is missing"
 deploy/install-packages.sh build
 echo "All packages are there."
 
-say "Building a release: 12 to 20 minutes on two cores"
+say "Building a release: 12 to 30 minutes on two cores"
 cmake --preset release >/dev/null
 NINJA_STATUS='[%f/%t, %e s] ' cmake --build --preset release --target kvd kvctl kvd-worker
 
